@@ -69,7 +69,7 @@ test('a node outside the membership is not ready', () => {
   const membership = { voters: ['n0', 'n2'], outgoing: [], learners: [] };
   const member = 'n1 is not a member of the cluster (voters: n0, n2)';
   assert.deepEqual(failures('readyz', { membership }), { member });
-  assert.deepEqual(failures('readyz', { id: 'n2' }), {}, 'until the change is over it is one');
+  assert.deepEqual(failures('readyz', { id: 'n2' }), {}, 'an outgoing voter is still a member');
 });
 
 test('a node that is loading its store is alive but not ready', () => {

@@ -5,9 +5,7 @@ import { test } from 'node:test';
 import { hangMs } from '../../support/process.ts';
 import { connectTo, readToEnd } from './raw-http.ts';
 
-/**
- * A process that serves all families, prints its port, and has nothing to do once its stdin ends.
- */
+/** A program that serves all standard metric families, prints its port, and should exit when its stdin ends. */
 const program = `
   import { registerNodejsFamilies } from '${import.meta.resolve('../../../src/observe/metrics/nodejs-families.js')}';
   import { registerProcessFamilies } from '${import.meta.resolve('../../../src/observe/metrics/process-families.js')}';

@@ -63,7 +63,7 @@ test('invalid label arguments fail both at compile time and at run time', () => 
   assert.throws(() => requests.labels('read'), /\(op, code\).*\["read"\]/);
   // @ts-expect-error all values are missing
   assert.throws(() => requests.labels(), TypeError);
-  // @ts-expect-error there is one too many
+  // @ts-expect-error one value too many
   assert.throws(() => requests.labels('read', '0', 'x'), TypeError);
   // @ts-expect-error a value is not a string
   assert.throws(() => requests.labels('read', 0), TypeError);

@@ -38,7 +38,7 @@ test('the cardinality limit also applies to samples collected at scrape time', (
     ['a', 'b', 'c'].map((key) => ({ labels: [key], value: 1 })),
   );
   assert.deepEqual(samplesOf(registry, 'kv_sizes'), ['a: 1', 'b: 1']);
-  assert.deepEqual(samplesOf(registry, refused), ['kv_sizes: 2'], 'one for each of two scrapes');
+  assert.deepEqual(samplesOf(registry, refused), ['kv_sizes: 2'], 'counted once per scrape');
 });
 
 test('long label values are truncated, and share a series if their prefixes match', () => {

@@ -60,7 +60,7 @@ test('a host that cannot be bound disables the metrics server without throwing',
     registry: new Registry(),
     basePort: 0,
     position: 0,
-    host: '203.0.113.1', // reserved for documentation: no machine has it
+    host: '203.0.113.1', // reserved for documentation (RFC 5737), so not a local address
     log: (line) => logged.push(line),
   });
   assert.equal(server, null);
@@ -93,7 +93,7 @@ test('closing the metrics server disconnects clients, frees the port and is idem
   const halfway = await connectTo(first.port);
   halfway.write('GET /livez HTTP/1.1\r\n');
   const cut = readToEnd(halfway);
-  await request(first.port, 'GET', '/livez'); // so that the other one has been accepted, too
+  await request(first.port, 'GET', '/livez'); // ensures that the first connection has been accepted
   await first.close();
   await first.close();
   assert.equal(await cut, '');

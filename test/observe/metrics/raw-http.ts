@@ -18,7 +18,7 @@ export function connectTo(port: number): Promise<Socket> {
   });
 }
 
-/** Everything the server sends until it closes the connection. */
+/** Reads until the server closes the connection. */
 export function readToEnd(socket: Socket): Promise<string> {
   const chunks: Buffer[] = [];
   socket.on('data', (chunk: Buffer) => chunks.push(chunk));
@@ -29,14 +29,14 @@ export function readToEnd(socket: Socket): Promise<string> {
   });
 }
 
-/** Sends bytes as they are, and reads what comes back until the server closes. */
+/** Sends raw bytes, and reads until the server closes the connection. */
 export async function exchange(port: number, bytes: string | Buffer): Promise<string> {
   const socket = await connectTo(port);
   socket.write(bytes);
   return readToEnd(socket);
 }
 
-/** One request on a connection of its own; the target is sent as it is. */
+/** Sends one request on a new connection. The target is not escaped. */
 export async function request(port: number, method: string, target: string): Promise<RawResponse> {
   const head = `${method} ${target} HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\n\r\n`;
   return parse(await exchange(port, head));

@@ -103,9 +103,9 @@ test('the metrics server buffers one response and disconnects a client that pipe
   const before = process.memoryUsage().rss;
   socket.write('GET /metrics HTTP/1.1\r\nHost: x\r\n\r\n'.repeat(200));
   const answers = await readToEnd(socket);
-  assert.ok(answers.length < 28e6, `${answers.length} bytes of responses of 27 MB`);
+  assert.ok(answers.length < 28e6, `received ${answers.length} bytes; one response is 27 MB`);
   const grownMb = (process.memoryUsage().rss - before) / 2 ** 20;
-  assert.ok(grownMb < 600, `${grownMb} MB, where 200 responses are 5,400`);
+  assert.ok(grownMb < 600, `RSS grew by ${grownMb} MB; 200 responses would be 5,400 MB`);
 });
 
 test('the metrics server answers pipelined requests in order while the client reads them', async (t) => {
@@ -121,10 +121,11 @@ test('the metrics server disconnects a flooding client and still serves others',
   const flood = async (): Promise<number> =>
     (await exchange(port, getLivez.repeat(900))).match(/200 OK/g)?.length ?? 0;
   assert.ok((await flood()) <= 50);
-  for (let times = 0; times < 4; times++) assert.ok((await flood()) <= 5, 'in the same second');
+  for (let times = 0; times < 4; times++)
+    assert.ok((await flood()) <= 5, 'the flood is still limited');
   scraper.write(getLivez);
   const [answer] = (await once(scraper, 'data')) as [Buffer];
-  assert.equal(parse(String(answer)).status, 200, 'who has hardly asked');
+  assert.equal(parse(String(answer)).status, 200, 'a client with few requests is still served');
   time.pass(1000);
   assert.equal(
     (await exchange(port, getLivez.repeat(19) + lastLivez)).match(/200 OK/g)?.length,
@@ -139,7 +140,11 @@ test('the metrics server rejects a flood of connections and recovers afterwards'
   const answers = await Promise.all(Array.from({ length: 200 }, () => exchange(port, lastLivez)));
   const served = answers.filter((answer) => answer !== '').length;
   assert.ok(served <= 10, `${served} of 200 were served`);
-  assert.equal(await exchange(port, lastLivez), '', 'the second is not over');
+  assert.equal(
+    await exchange(port, lastLivez),
+    '',
+    'connections are rejected until the limit refills',
+  );
   time.pass(1000);
   await untilServed(port);
   held.destroy();
@@ -157,7 +162,11 @@ test('a flood of scrapes collects the metrics only a few times', async (t) => {
   assert.equal(answers.match(/\nkv_keys \d+\n/g)?.length, 61);
   assert.equal(collected, 5);
   time.pass(1000);
-  assert.match(await exchange(port, last), /\nkv_keys 6\n/, 'none is older than a second');
+  assert.match(
+    await exchange(port, last),
+    /\nkv_keys 6\n/,
+    'a cached scrape expires after one second',
+  );
 });
 
 test('at its connection limit, the metrics server evicts the longest idle connection', async (t) => {
@@ -178,7 +187,7 @@ test('at its connection limit, the metrics server evicts the longest idle connec
     await once(newcomer, 'data');
   }
   await Promise.all(others);
-  assert.equal(first.closed, false, 'it has asked since');
+  assert.equal(first.closed, false, 'the recently used connection stays open');
 });
 
 test('the metrics server evicts a connection without a request before one that has sent a request', async (t) => {
@@ -251,7 +260,11 @@ test('the metrics server closes a connection that exceeds its request limit', as
   assert.equal(parse(String(second)).headers.get('connection'), 'close');
   socket.write(getLivez);
   assert.equal(await readToEnd(socket), '');
-  assert.equal((await exchange(port, getLivez.repeat(50))).match(/503/g), null, 'all at once');
+  assert.equal(
+    (await exchange(port, getLivez.repeat(50))).match(/503/g),
+    null,
+    'pipelined requests get no 503',
+  );
 });
 
 test('the metrics server rejects oversized headers', async (t) => {
@@ -271,7 +284,7 @@ test('the metrics server rejects malformed HTTP and serves the next client', asy
   const garbage: readonly (string | Buffer)[] = [
     'hello\r\n\r\n',
     'GET /livez HTTP/9.9\r\n\r\n',
-    'GET /livez\r\n', // as HTTP/0.9 had it
+    'GET /livez\r\n', // HTTP/0.9
     `GET /${'x'.repeat(100_000)}`,
     'PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n',
     '\r\n'.repeat(100_000),
@@ -289,7 +302,7 @@ test('the metrics server rejects malformed HTTP and serves the next client', asy
     assert.match(answer, /^(HTTP\/1\.1 4\d\d |$)/, String(bytes).slice(0, 40));
   }
   await untilServed(port);
-  assert.deepEqual(logged, [], 'outsiders cannot fill the log');
+  assert.deepEqual(logged, [], 'malformed requests are not logged');
 });
 
 test('the metrics server survives clients that disconnect at any point', async (t) => {

@@ -102,7 +102,7 @@ test('a failing health probe lists its checks and reasons, one per line', async 
 readyz check failed
 `,
   );
-  assert.equal((await request(port, 'GET', '/livez')).status, 200, 'livez has its own list');
+  assert.equal((await request(port, 'GET', '/livez')).status, 200, 'livez has its own checks');
 });
 
 test('health probes support ?verbose, ?exclude and a path for a single check', async (t) => {
@@ -129,7 +129,7 @@ test('health probes support ?verbose, ?exclude and a path for a single check', a
     200,
     '[+]leader excluded: ok\n[+]lag excluded: ok\nwarning: no such check to exclude: lagg\nok\n',
   ]);
-  assert.equal(asked, 0, 'an excluded check is not even asked');
+  assert.equal(asked, 0, 'an excluded check is not run');
   assert.deepEqual(await get('/readyz/lag'), [503, '[-]lag failed: behind\nreadyz check failed\n']);
   assert.equal(asked, 1);
 });
@@ -166,7 +166,7 @@ test('the metrics server serves / and /status only if they are configured', asyn
   assert.equal(page.headers.get('content-type'), 'text/html; charset=utf-8');
   assert.match(page.headers.get('content-security-policy') ?? '', /frame-ancestors 'none'/);
   const status = await request(port, 'GET', '/status');
-  assert.equal(status.status, 200, 'a node that is not ready can still say why');
+  assert.equal(status.status, 200, '/status works while the node is not ready');
   assert.deepEqual(JSON.parse(status.body), {
     node: 'n1',
     text: '</script>',
@@ -230,7 +230,7 @@ test('the metrics server responds without reading the request body', async (t) =
   assert.equal(parse(await exchange(port, `POST /metrics HTTP/1.1\r\n${endless}`)).status, 405);
   assert.equal(parse(await exchange(port, `GET /livez HTTP/1.1\r\n${endless}`)).body, 'ok\n');
   const invited = await exchange(port, `GET /livez HTTP/1.1\r\nExpect: 100-continue\r\n${endless}`);
-  assert.equal(parse(invited).status, 200, 'and never with a 100 Continue first');
+  assert.equal(parse(invited).status, 200, 'no 100 Continue is sent');
   const chunked = 'Host: x\r\nTransfer-Encoding: chunked\r\n\r\n3\r\nabc\r\n';
   assert.equal(parse(await exchange(port, `GET /livez HTTP/1.1\r\n${chunked}`)).body, 'ok\n');
 });

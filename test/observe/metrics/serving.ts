@@ -15,7 +15,7 @@ const longTimeouts = {
   idleTimeoutMs: hangMs,
 };
 
-/** A server on a free port, closed when the test ends, and what it logs. */
+/** Starts a metrics server on a free port, and collects its log lines. It is closed when the test ends. */
 export async function serve(
   t: TestContext,
   options: Partial<ServeOptions> = {},

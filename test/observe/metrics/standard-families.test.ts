@@ -77,7 +77,7 @@ test('file descriptor counts and limits are read from /proc where available', (t
 });
 
 test('process_open_fds counts a newly opened file', {
-  skip: !existsSync('/proc/self/fd') && 'there is no /proc',
+  skip: !existsSync('/proc/self/fd') && 'requires /proc',
 }, () => {
   const registry = new Registry();
   registerProcessFamilies(registry);
@@ -104,7 +104,7 @@ test('nodejs_version_info has the Node.js version in its labels', () => {
   assert.ok(soleValue(registry, 'nodejs_heap_size_used_bytes') > 1e6);
 });
 
-/** The statistics of the event loop lag, as far as they are known. */
+/** Scrapes the event loop lag statistics that have a value. */
 function lagOf(registry: Registry): Map<string, number> {
   const lag = new Map<string, number>();
   for (const family of registry.collect()) {
@@ -126,7 +126,7 @@ async function idle(durationMs: number): Promise<void> {
 test('a blocked event loop appears in the lag statistics of one scrape', async () => {
   const registry = new Registry();
   registerNodejsFamilies(registry);
-  assert.deepEqual([...lagOf(registry)], [], 'nothing is known yet');
+  assert.deepEqual([...lagOf(registry)], [], 'the first scrape has no lag statistics');
   // Retry, because on a busy machine the monitor may not have run before the first attempt.
   for (let round = 0; round < 4; round++) {
     await idle(40);
@@ -148,7 +148,7 @@ test('a blocked event loop appears in the lag statistics of one scrape', async (
     'stddev',
     'turn',
   ]);
-  assert.deepEqual([...lagOf(registry).keys()], ['turn'], 'the statistics start afresh');
+  assert.deepEqual([...lagOf(registry).keys()], ['turn'], 'a scrape resets the statistics');
 });
 
 test('a delayed event loop iteration appears in the next scrape', async () => {

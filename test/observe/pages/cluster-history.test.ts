@@ -1,4 +1,4 @@
-/** What the cluster's page infers from samples. */
+/** Tests the faults, roles and logs that the cluster page infers from metric samples. */
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';

@@ -1,4 +1,4 @@
-/** The cluster's page in a real browser, while real nodes are cut off, paused and killed. */
+/** The cluster page in a real browser, while real nodes are cut off, paused and killed. */
 
 import assert from 'node:assert/strict';
 import { once } from 'node:events';

@@ -1,4 +1,4 @@
-/** The colours of the theme, and their visible differences. */
+/** Reads the theme's colours, and computes their perceived differences. */
 
 import { theme } from '../../../src/observe/pages/theme.ts';
 
@@ -6,7 +6,7 @@ export type Rgb = readonly [red: number, green: number, blue: number];
 
 const [lightRules = '', darkRules = ''] = theme.split('prefers-color-scheme: dark');
 
-/** A colour of the theme by the name of its variable, without the dashes. */
+/** Looks up a theme colour by its CSS variable name, without the leading dashes. */
 export function colourOf(name: string, scheme: 'light' | 'dark'): Rgb {
   const rules = scheme === 'light' ? lightRules : darkRules;
   const hex = new RegExp(`--${name}: #([0-9a-f]{6})`).exec(rules)?.[1];

@@ -83,7 +83,7 @@ test('a quantile is interpolated linearly within its bucket, as in Prometheus', 
   assert.equal(quantileOf(buckets, 0.75), 3);
   assert.equal(quantileOf(buckets, 1), 4);
   const beyond = [[1, 1] as const, [Number.POSITIVE_INFINITY, 100] as const];
-  assert.equal(quantileOf(beyond, 0.99), 1, 'what is beyond the last bound is not known');
+  assert.equal(quantileOf(beyond, 0.99), 1, 'a quantile is capped at the last finite bound');
   assert.equal(quantileOf([[1, 0]], 0.5), null);
   assert.equal(quantileOf([], 0.5), null);
 });
@@ -95,11 +95,15 @@ test('a plotted quantile covers the last ten seconds, and resets when the node r
   const quiet = Array.from({ length: 12 }, () => scrape(10, 20));
   const values = valuesOf(source, [scrape(0, 0), scrape(10, 20), ...quiet, scrape(2, 2)]);
   assert.deepEqual(values.slice(0, 3), [null, 1, 1]);
-  assert.equal(values.at(-2), null, 'nothing was observed of late');
-  assert.equal(values.at(-1), null, 'counts that are smaller are of another life');
+  assert.equal(values.at(-2), null, 'no observations in the last ten seconds');
+  assert.equal(values.at(-1), null, 'decreasing counts mean that the node restarted');
   // 1,000 fast observations predate the gap in scrapes, and 10 slow ones were made after scraping resumed.
   const [before, after] = [scrape(1000, 1000), scrape(1000, 1010)];
-  assert.deepEqual(valuesOf(source, ['', before, after]), [null, null, 1.5], 'a new page');
+  assert.deepEqual(
+    valuesOf(source, ['', before, after]),
+    [null, null, 1.5],
+    'a newly opened page ignores earlier observations',
+  );
   assert.deepEqual(valuesOf(source, [before, '', before, after]).slice(1), [null, null, 1.5]);
 });
 
@@ -130,7 +134,7 @@ const change = (atMs: number) =>
 test('the node page remembers when its node was unresponsive, and the role changes from before a restart', () => {
   const memory = new StatusHistory();
   memory.recordNoResponse();
-  assert.equal(memory.silentSinceMs, null, 'nothing has been heard yet, so nothing is missed');
+  assert.equal(memory.silentSinceMs, null, 'no outage is recorded before the first response');
   memory.recordResponse(answer({ roleChanges: [change(1000)] }), 500);
   assert.equal(memory.nodeMs(700), 2200);
   memory.recordNoResponse();

@@ -1,4 +1,4 @@
-/** A node's own page in a real browser, for real nodes and for a node with unusual data. */
+/** The node page in a real browser, for real nodes and for a node with unusual data. */
 
 import assert from 'node:assert/strict';
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
@@ -54,7 +54,7 @@ function someFollower(): string {
   return cluster.nodes.find((node) => node !== cluster.leader) ?? '';
 }
 
-/** Serves the page of a made-up node. Returns its address. */
+/** Serves the page of a fake node. Returns its URL. */
 async function serveLive(
   t: TestContext,
   options: Partial<ServeOptions>,
@@ -217,7 +217,7 @@ test('the node page updates when the leader changes', { skip, timeout }, async (
   cluster.isolate(old);
   await page.until(() => (cluster.leader === old ? 'false' : saysWhoLeads(follower)()));
   await page.close();
-  // A node that is cut off says so on its own page.
+  // The page of the isolated node shows that it has no leader.
   const lonely = await opened(old);
   await lonely.until(`${text('#head')}.includes('no leader')`);
   await lonely.until(`${text('#checks')}.includes('no leader is known')`);
@@ -239,7 +239,7 @@ deepTest(
     cluster.processes.pause([node]);
     await page.until(`/No answer since/.test(${text('#silence')})`);
     assert.equal(await page.evaluate(`document.querySelector('#silence').hidden`), false);
-    assert.equal(await page.evaluate(text('h1')), node, 'what it said last is still there');
+    assert.equal(await page.evaluate(text('h1')), node, 'the last status is still shown');
     cluster.processes.resumeAll();
     await page.until(`document.querySelector('#silence').hidden`);
     await page.until(`document.querySelector('#timeline .silence') !== null`);
@@ -281,7 +281,7 @@ test('the node page rejects responses from a server that is not a raftwright nod
   await page.until(`/has not answered yet/.test(${text('#silence')})`);
   says = await statusOf('n1');
   await page.until(`${text('h1')} === 'n1'`);
-  await page.until(`document.querySelector('.plot canvas')?.ariaLabel.endsWith('the last 1 min')`); // since its first answer
+  await page.until(`document.querySelector('.plot canvas')?.ariaLabel.endsWith('the last 1 min')`); // since its first response
   says = { members: 'none' };
   await page.until(`/No answer since/.test(${text('#silence')})`);
   assert.deepEqual(page.errors, []);

@@ -1,5 +1,5 @@
 /**
- * A run of the real Maelstrom, without its clients' operations. The nemesis cuts off the leader n2
+ * A recorded Maelstrom run, without its client operations. The nemesis isolates the leader n2
  * from 8.08 s to 9.85 s.
  */
 

@@ -31,7 +31,7 @@ const examples = Array.from(page.matchAll(/^```json\n(.*?)^```$/gms), ([, body =
 const exampleTrace = readTrace(fileOf(examples));
 const exampleEvents = [...exampleTrace.events];
 
-/** The names of all members, those inside `state` and `core` included. */
+/** Lists an event's field names, including those inside `state` and `core`. */
 function fieldsOf(event: object): string {
   const names = Object.entries(event).flatMap(([name, value]) =>
     (name === 'state' || name === 'core') && value !== null

@@ -143,14 +143,14 @@ function faultOf(...wrong: readonly string[]): string {
     assert.ok(error instanceof TraceError, String(error));
     return error.message.replace(path, 'FILE');
   }
-  assert.fail('nothing was wrong');
+  assert.fail('expected a TraceError');
 }
 
 test('every kind of trace event round-trips through a file', () => {
   const trace = readTrace(fileOf(lines));
   assert.deepEqual(trace.header, header);
   assert.deepEqual([...trace.events], events);
-  assert.deepEqual([...trace.events], events, 'and once more');
+  assert.deepEqual([...trace.events], events, 'the events can be iterated twice');
   assert.deepEqual([...new Set(events.map(({ kind }) => kind))].sort(), [...eventKinds].sort());
 });
 
@@ -234,7 +234,7 @@ test('a trace of a newer version is rejected with a clear error', () => {
   );
 });
 
-const wrongLines: readonly (readonly [line: string, fault: RegExp])[] = [
+const wrongLines: readonly (readonly [line: string, pattern: RegExp])[] = [
   ['7', /^FILE:2: not a JSON object: 7$/],
   ['{"timeMs":1}', /^FILE:2: event has no kind/],
   ['{"kind":"crash","node":"n1"}', /^FILE:2: timeMs must be a number$/],

@@ -1,4 +1,4 @@
-/** Nodes that write traces, as processes: under the test harness, killed, and alone. */
+/** Tests the traces that real node processes write, under the test harness and standalone. */
 
 import assert from 'node:assert/strict';
 import { mkdtempSync, readFileSync, writeFileSync } from 'node:fs';
@@ -65,7 +65,7 @@ deepTest(
     const judgement = judge(ended);
     assert.equal(judgement.violation, null, JSON.stringify(judgement.violation));
     assert.ok(judgement.hasInvariants);
-    assert.ok(judgement.starts > 3, 'some nodes have started again');
+    assert.ok(judgement.starts > 3, 'some nodes were restarted');
     assert.ok(judgement.committed > 50);
     assert.deepEqual(
       checkTrace(readLocatedTrace(whole)),
@@ -90,7 +90,7 @@ deepTest(
       event.kind === 'fault' && event.fault === 'kill' && event.phase === 'begin';
     assert.ok(count(merged, isKill) > 0);
     const isEarlyStart = ({ kind, timeMs }: TraceEvent): boolean => kind === 'start' && timeMs < 0;
-    assert.equal(count(merged, isEarlyStart), 3, 'nodes have begun before clients have');
+    assert.equal(count(merged, isEarlyStart), 3, 'nodes start before the clients');
   },
 );
 
@@ -154,7 +154,7 @@ test('the test harness writes its own trace even if the nodes write none', async
   assert.match(checked.stderr, /the trace has no steps of any node/);
 });
 
-/** A node on its own, which is asked for a write and then killed. */
+/** Starts a standalone node, sends it one write, and kills it. */
 async function runOnce(
   path: string,
   env: Record<string, string>,
@@ -190,10 +190,10 @@ deepTest(
     assert.equal(startsIn(own), 1);
     assert.equal(checkTrace(readLocatedTrace(own)).violation, null);
 
-    // The kill could have come in the middle of a line.
+    // Simulate a kill in the middle of a line.
     writeFileSync(own, `${first}{"timeMs":12,"kind":"st`);
     await runOnce(path, { RAFTWRIGHT_RUN: 'one' }, data);
-    assert.ok(readFileSync(own, 'utf8').startsWith(first), 'what was there stays');
+    assert.ok(readFileSync(own, 'utf8').startsWith(first), 'the earlier events are kept');
     assert.equal(startsIn(own), 2);
     const judgement = checkTrace(readLocatedTrace(own));
     assert.equal(judgement.violation, null, JSON.stringify(judgement.violation));
@@ -228,7 +228,7 @@ test('a node logs an unwritable trace file and keeps serving', async () => {
 
 test('a node logs a full disk while tracing and keeps serving', async () => {
   const base = mkdtempSync(join(store, 'alone-'));
-  // No file may be longer than a few kilobytes.
+  // Limit the file size to simulate a full disk.
   const script = `ulimit -f 2; exec '${linKv}' ${longTimeoutFlags.join(' ')} --trace '${join(base, 'trace.jsonl')}'`;
   const { stderr } = await askAndKill(new Child('/bin/sh', ['-c', script]));
   assert.match(stderr, /cannot write .*trace\.n1\.jsonl, so tracing is disabled: EFBIG/);
@@ -265,7 +265,11 @@ test('a node without --trace writes no trace and does no tracing work', () => {
   const env = { RAFTWRIGHT_TRACE: 'there/', RAFTWRIGHT_TRACE_LEVEL: 'roles' };
   assert.deepEqual(wishOf([], env), { path: 'there/', level: 'roles' });
   const flags = ['--trace', 'here.jsonl', '--trace-level', 'full'];
-  assert.deepEqual(wishOf(flags, env), { path: 'here.jsonl', level: 'full' }, 'flags go first');
+  assert.deepEqual(
+    wishOf(flags, env),
+    { path: 'here.jsonl', level: 'full' },
+    'flags override the environment',
+  );
 });
 
 test('a node ID cannot make the trace file escape its directory', () => {

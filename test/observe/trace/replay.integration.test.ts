@@ -43,7 +43,7 @@ deepTest('simulated runs with crashes replay identically and satisfy all invaria
     assert.ok(judgement.hasInvariants);
     starts += judgement.starts;
   }
-  assert.ok(starts > 25, `nodes have started again: ${starts}`);
+  assert.ok(starts > 25, `expected restarts, but got only ${starts} starts`);
 });
 
 test('tracing does not change a simulated run', async () => {
@@ -75,7 +75,7 @@ test('a state machine violation is traced, while the Raft replay still satisfies
   assert.deepEqual(broken, [
     { timeMs: roundMs(timeMs), kind: 'broken', rule, node: violation.node, detail },
   ]);
-  assert.equal(checkLines(trace).violation, null, 'the cores have kept their rules');
+  assert.equal(checkLines(trace).violation, null, 'the Raft invariants hold');
 });
 
 test('a replayed Raft core can be inspected at any event, and matches the traced state', async () => {
@@ -113,7 +113,7 @@ function tampered(
     const instead = changed === null ? [] : [JSON.stringify(changed)];
     return { lines: lines.toSpliced(at, 1, ...instead), at };
   }
-  assert.fail('there was nothing to change');
+  assert.fail('no event matches the modification');
 }
 
 const tamperings: readonly {
@@ -217,7 +217,7 @@ test('trace checking detects a tampered trace', async (t) => {
     await t.test(`trace checking detects ${what}`, () => {
       const changed = tampered(lines, change, skip);
       const { violation } = checkLines(changed.lines);
-      assert.ok(violation !== null, 'nothing was noticed');
+      assert.ok(violation !== null, 'the tampering was not detected');
       assert.match(violation.rule, rule);
       const line = Number(violation.location.split(':').at(-1));
       if (isAtOnce) assert.equal(line, changed.at + 1);

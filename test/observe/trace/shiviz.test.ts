@@ -36,7 +36,10 @@ function assertConsistent(log: readonly Logged[]): void {
     own.set(host, count);
     assert.equal(clock[host], count);
     for (const [other, known] of Object.entries(clock)) {
-      assert.ok(known <= (own.get(other) ?? 0), `${host} knows of what ${other} has not done yet`);
+      assert.ok(
+        known <= (own.get(other) ?? 0),
+        `${host}'s clock refers to a future event of ${other}`,
+      );
     }
   }
 }
@@ -61,7 +64,7 @@ test("ShiViz export: a receiver's vector clock includes the sender's", async () 
   assert.ok(received > 200, String(received));
   assert.ok(
     log.some(({ event }) => event.includes('"roleChange"')),
-    'roles are shown, too',
+    'role changes are exported',
   );
   assert.equal(log.length > received + sent.size, true);
 });
@@ -78,7 +81,7 @@ test('ShiViz export: without network events, messages are matched by their conte
     const sender = from.exec(event)?.[1] ?? '';
     return (clock[sender] ?? 0) > 0;
   });
-  assert.equal(informed.length, receipts.length, 'each comes after something of its sender');
+  assert.equal(informed.length, receipts.length, "each receiver's clock includes the sender");
 });
 
 test('ShiViz export: the log pattern is the default of ShiViz', () => {

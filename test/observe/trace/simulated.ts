@@ -1,4 +1,4 @@
-/** Traces of simulated runs for tests, as lines and in files. */
+/** Generates traces of simulated runs, and writes trace lines to temporary files. */
 
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -16,7 +16,7 @@ after(() => rmSync(directory, { recursive: true }));
 
 let files = 0;
 
-/** A file with these lines. */
+/** Writes the lines to a new temporary file, and returns its path. */
 export function fileOf(lines: readonly string[], end = '\n'): string {
   const path = join(directory, `trace-${files++}.jsonl`);
   writeFileSync(path, lines.join('\n') + end);

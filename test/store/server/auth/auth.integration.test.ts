@@ -195,7 +195,7 @@ test('users survive kill -9, and no file contains a plaintext password or token'
   const files = readdirSync(members.directory, { recursive: true, withFileTypes: true });
   for (const file of files.filter((entry) => entry.isFile())) {
     const path = join(file.parentPath, file.name);
-    assert.equal(statSync(path).mode & 0o77, 0, `${path} is only for its owner`);
+    assert.equal(statSync(path).mode & 0o77, 0, `${path} must be accessible only to its owner`);
     const bytes = readFileSync(path);
     for (const secret of secrets) assert.equal(bytes.includes(secret), false, file.name);
   }
@@ -227,26 +227,42 @@ test('all members accept a JWT immediately and after a restart, until a change t
   }
   const before = await logged();
   const [early = ''] = await Promise.all(Array.from({ length: 20 }, () => login('ann')));
-  assert.ok((await logged()) < before + 20, 'a login is no entry of the log');
+  assert.ok((await logged()) < before + 20, 'JWT logins must not append log entries');
 
   for (const at of [0, 1, 2]) await members.kill(at);
   await Promise.all([0, 1, 2].map((at) => members.restart(at)));
   assert.deepEqual(await status(early), [200, 200, 200]);
 
   await change('user/changepw', { name: 'ann', password: passwords.ann });
-  assert.deepEqual(await status(early), [401, 401, 401], 'after another password');
+  assert.deepEqual(
+    await status(early),
+    [401, 401, 401],
+    'a password change must invalidate the token',
+  );
   const late = await login('ann');
   assert.deepEqual(await status(late), [200, 200, 200]);
   await change('user/delete', { name: 'ann' });
-  assert.deepEqual(await status(late), [401, 401, 401], 'after the user was deleted');
+  assert.deepEqual(
+    await status(late),
+    [401, 401, 401],
+    'deleting the user must invalidate the token',
+  );
   await change('user/add', { name: 'ann', password: passwords.ann });
   await change('user/grant', { user: 'ann', role: 'ann' });
-  assert.deepEqual(await status(late), [401, 401, 401], 'for a new user with this name');
+  assert.deepEqual(
+    await status(late),
+    [401, 401, 401],
+    'recreating the user must not revive the token',
+  );
   assert.deepEqual(await status(await login('ann')), [200, 200, 200]);
-  assert.deepEqual(await status(root), [200, 200, 200], 'of another user');
+  assert.deepEqual(await status(root), [200, 200, 200], "other users' tokens must stay valid");
 
   await change('disable', {});
   await change('enable', {});
-  assert.deepEqual(await status(root), [401, 401, 401], 'after users were not checked for a while');
+  assert.deepEqual(
+    await status(root),
+    [401, 401, 401],
+    'disabling auth must invalidate all tokens',
+  );
   assert.deepEqual(await status(await login('root')), [200, 200, 200]);
 });

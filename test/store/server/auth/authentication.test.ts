@@ -75,7 +75,7 @@ test('after a restart, streams wait until log replay shows whether authenticatio
     machine: { access: new AccessControl(), roster: { corrupt: new Set() } },
     query: (read: () => void) => waiting.push(read),
   } as unknown as Member;
-  const handle = () => assert.fail('it has begun');
+  const handle = () => assert.fail('the stream must not start before the log is replayed');
   const options = { member, tokens: new Tokens(realClock, 1000), signedTokens: null };
   const method = withAuthentication({ '/Observe': { kind: 'stream', handle } }, options).get(
     '/Observe',

@@ -13,7 +13,7 @@ const never = Number.POSITIVE_INFINITY;
 function setUp() {
   const clock = new VirtualClock();
   const clients = clientsOf();
-  /** The passwords whose hashes have begun. */
+  /** The passwords for which hashing has started. */
   const hashed: string[] = [];
   const hashOf = async (password: string, onStep?: OnStep): Promise<string> => {
     hashed.push(password);
@@ -119,5 +119,5 @@ test('when 150 logins time out after 5 s and retry, almost no password hash is w
   for (const [at, user] of users(150).entries())
     clock.after(at * 33, () => void keepLoggingIn(user));
   await clock.advance(45_000);
-  assert.ok(successes.length >= 440, `${successes.length} of 450`);
+  assert.ok(successes.length >= 440, `only ${successes.length} of 450 possible logins succeeded`);
 });

@@ -93,7 +93,7 @@ test('a partitioned member takes no scheduled backup, even if it had caught up b
   // A backup may still be in progress.
   const seen = new Set([newest()]);
   while (!/a backup is overdue.*this member cannot reach a quorum/.test(await doctor(members))) {
-    assert.ok(seen.add(newest()).size <= 2, 'it takes backups without a majority');
+    assert.ok(seen.add(newest()).size <= 2, 'no new backup may start without a quorum');
     await setTimeout(20);
   }
 });

@@ -34,6 +34,7 @@ export interface Traits {
   aheadMs: number;
   /** How long a backup takes. */
   takesMs: number;
+  /** Why the member must not take a backup, or null if it may. */
   obstacle: string | null;
   hasMajority: boolean;
   isConnected: boolean;
@@ -104,6 +105,7 @@ export class Schedules {
     };
   }
 
+  /** Wraps the virtual clock to track pending file system calls. */
   #watchingClock(): Clock {
     const clock = this.#clock;
     const during = (work: unknown): void => {

@@ -1,4 +1,4 @@
-/** Backups from a member that has no majority. */
+/** Backups from a member that cannot reach a quorum. */
 
 import assert from 'node:assert/strict';
 import { randomBytes } from 'node:crypto';
@@ -19,7 +19,7 @@ after(() => rmSync(directory, { recursive: true }));
 const secret = join(directory, 'secret');
 writeFileSync(secret, randomBytes(32));
 
-/** Starts two members with users and a key, and stops the second. */
+/** Starts two members with authentication enabled and one key stored, and stops the second. */
 async function alone(flags: readonly string[] = []): Promise<Restorable> {
   const store = await Restorable.start(2, flags);
   await store.put('a', '1');

@@ -151,7 +151,7 @@ test('up to eight backup requests are queued, further requests are rejected, and
   assert.equal(
     clients[1]?.sentBytes,
     clients[0]?.sentBytes,
-    'three requests on a call get one file',
+    'three requests on one stream must yield only one backup',
   );
 });
 

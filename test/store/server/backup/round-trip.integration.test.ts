@@ -88,7 +88,10 @@ async function restored(keyspace: Keyspace, newestOnly = false): Promise<Keyspac
     assert.equal(await versions.viewOf(versions.keys).view.count(everything), keyCount);
     for (const { id, ttl } of copy.leases.all()) machine.keyspace.leases.grant(id, ttl);
     const again = await backupOf(machine.keyspace, 0);
-    assert.ok(newestOnly || again.equals(file), 'the engine gives the same backup, without copies');
+    assert.ok(
+      newestOnly || again.equals(file),
+      'a backup of the restored store must equal the original backup',
+    );
     await files.close();
     return copy;
   });
@@ -145,7 +148,11 @@ test('a backup contains every uncompacted revision and event of the store', asyn
       each.bytes,
       ...(['live', 'old', 'changes', 'values'] as const).map((map) => countIn(each, map)),
     ]);
-    assert.deepEqual(sizes[1], sizes[0], `seed ${seed}: nothing useless is kept`);
+    assert.deepEqual(
+      sizes[1],
+      sizes[0],
+      `seed ${seed}: the sizes must match after garbage collection`,
+    );
   }
 });
 

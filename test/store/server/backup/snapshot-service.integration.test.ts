@@ -57,9 +57,9 @@ test('a backup is the state at one revision, however much is written meanwhile',
     assert.ok(keys.size >= 5000);
     const later = changes.filter(({ main }) => main > 5001);
     assert.ok(later.every(({ kv }, at) => kv.key === (at % 2 === 0 ? 'a' : 'b')));
-    assert.equal(later.length % 2, 0, 'a transaction is there as a whole');
+    assert.equal(later.length % 2, 0, 'the backup must contain only whole transactions');
     const revisions = new Set(changes.map(({ main }) => main));
-    assert.equal(Math.max(...revisions), revisions.size + 1, 'no revision is missing');
+    assert.equal(Math.max(...revisions), revisions.size + 1, 'the backup must not skip a revision');
   }
 });
 

@@ -54,6 +54,7 @@ interface Submitted {
   readonly bytes: number;
   /** Applies the submitted command to the state machine, and completes it with the result. */
   commit(): void;
+  /** Completes the command with an unknown outcome. */
   lose(): void;
 }
 
@@ -248,7 +249,10 @@ integrationTest(
       assert.equal(await put({ key: 'b', value }, greedy), 'etcdserver: too many requests');
       const [first] = await Promise.all([put({ key: 'b', value }, modest), commitAll()]);
       const [second] = await Promise.all([put({ key: 'b', value }, greedy), commitAll()]);
-      assert.ok(Number(first) < most / 2, 'the other connection does not wait for all of them');
+      assert.ok(
+        Number(first) < most / 2,
+        "the second connection must not wait for all of the first connection's writes",
+      );
       assert.ok(Number(second) > most);
       assert.equal(greedy.account.requests.pool.heldBytes, 0);
     }

@@ -44,7 +44,7 @@ async function remove(port: number | undefined, id: unknown): Promise<void> {
 
 const put = (key: string) => ({ key: Buffer.from(key).toString('base64'), value: 'eA==' });
 
-test('a store grows from one member to three, and loses no write on the way', async () => {
+test('a store grows from one member to three, without losing a write', async () => {
   const members = await Members.start(1);
   let written = 0;
   let isOver = false;
@@ -227,7 +227,11 @@ test('a member is removed only if a majority of the remaining voters responds', 
       electionTicks: 10,
     }) as unknown as Parameters<typeof nextMembership>[0];
   assert.equal(nextMembership(status(99), roster), null);
-  assert.equal(nextMembership(status(1, 0), roster), null, 'it has not answered the new leader');
+  assert.equal(
+    nextMembership(status(1, 0), roster),
+    null,
+    'b must not count before it has responded to the new leader',
+  );
   assert.deepEqual(nextMembership(status(1), roster)?.voters, ['a', 'b']);
 });
 
@@ -263,7 +267,10 @@ test('a removed member exits once its removal is committed, even if it was offli
     for (const removed of [present, away]) {
       // A rejection by a newly added peer that does not know this member yet is not a removal.
       assert.ok(!removed.isRemoval('b is no peer of x, which was not told its address'));
-      assert.ok(!removed.isRemoval('b was removed from the cluster y'), 'that is another cluster');
+      assert.ok(
+        !removed.isRemoval('b was removed from the cluster y'),
+        'a removal from another cluster must be ignored',
+      );
       other.cleanUp();
       try {
         other.admit('b');
@@ -278,7 +285,7 @@ test('a removed member exits once its removal is committed, even if it was offli
   await connect();
   Object.assign(status, { membership: membershipOf([asNodeId('a')]), lastIndex: 2 });
   await connect();
-  assert.deepEqual(ended, [], 'its vote may still be needed');
+  assert.deepEqual(ended, [], 'the member must keep voting until its removal commits');
   status.commitIndex = 2;
   await connect();
   assert.deepEqual(ended.sort(), ['away', 'present']);
@@ -305,8 +312,16 @@ test('the member list includes initial members before they start, and removed vo
   const still = { ID: 1n, name: 'third', peerURLs, clientURLs: [], isLearner: false };
   assert.deepEqual(listed(group('abc'))[2], still);
   assert.deepEqual(listed(group('ab', 'abc'))[2], still);
-  assert.deepEqual(listed(group('ab'), group('ab', 'abc'))[2], still, 'it may be undone');
+  assert.deepEqual(
+    listed(group('ab'), group('ab', 'abc'))[2],
+    still,
+    'an uncommitted removal must not hide the member',
+  );
   assert.equal(listed(group('ab')).length, 2);
-  assert.equal(listed(group('ab'), group('ab', 'a'))[1]?.isLearner, true, 'it may be undone');
+  assert.equal(
+    listed(group('ab'), group('ab', 'a'))[1]?.isLearner,
+    true,
+    'a member must be listed as a learner until its promotion commits',
+  );
   assert.deepEqual(listed(group('a'))[0]?.peerURLs, ['http://a:1']);
 });

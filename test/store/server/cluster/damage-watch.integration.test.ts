@@ -146,7 +146,7 @@ test('if a second member turns out to be corrupt during a repair, neither quaran
   for (const { port } of [a, b, c]) assert.deepEqual(await keysAt(port), ['kept', 'later']);
 });
 
-test("a member whose keys diverge heals itself once, even if its directory also holds etcd's files", async (t) => {
+test("a member whose keys diverge repairs itself once, even if its directory also holds etcd's files", async (t) => {
   const [a, b, c] = await threeMembers(t);
   let isFaulty = true;
   /** Changes a key in memory, before a checksum covers it. */

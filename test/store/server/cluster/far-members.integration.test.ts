@@ -34,7 +34,7 @@ for (const size of [3, 5]) {
       await cluster.call(7000, follower, 'Cluster/MemberAdd', addition, api.memberAddResponse);
       joining.extraFlags = ['--initial-cluster-state=existing'];
       joining.start();
-      await cluster.until('joining', () => joining.process?.isReady, 30_000);
+      await cluster.until('joining the cluster', () => joining.process?.isReady, 30_000);
       const { id: ID, node } = memberAt(joining);
       const request = api.memberUpdateRequest.encode({ ID });
       await cluster.call(7000, follower, 'Cluster/MemberPromote', request, api.memberListResponse);
@@ -59,7 +59,10 @@ for (const size of [3, 5]) {
       next.wipe();
       await cluster.call(5000, first, 'KV/Put', smallPut, putResponse);
       next.start();
-      await cluster.until('the rejoin', () => next.process?.isReady && isVoter(first, next.name));
+      await cluster.until(
+        'rejoining as a voter',
+        () => next.process?.isReady && isVoter(first, next.name),
+      );
     });
   }
 }
@@ -71,7 +74,10 @@ test('a member with a long catch-up publishes its name only once, and then serve
     linkOf: (...ends) => (ends.join().includes('n3') ? { bitsPerSecond: 1e6 } : {}),
   });
   const [leader, , behind] = cluster.machines as [Machine, Machine, Machine];
-  await cluster.until('the move', () => memberAt(behind).replica.leader === 'n1');
+  await cluster.until(
+    'the leadership transfer to n1',
+    () => memberAt(behind).replica.leader === 'n1',
+  );
   await cluster.pass(1000);
   behind.kill(false);
   for (const key of 'abcd') {
@@ -85,7 +91,7 @@ test('a member with a long catch-up publishes its name only once, and then serve
     () => behind.process?.isReady && behind.process.frontend !== null,
   );
   const entries = memberAt(leader).replica.status().lastIndex - lastIndex;
-  assert.equal(entries, 2, 'its session and its name');
+  assert.equal(entries, 2, 'expected one entry to open the session, and one to publish the name');
 });
 
 test('leadership returns to a high-latency preferred leader while clients write', async () => {
@@ -101,7 +107,11 @@ test('leadership returns to a high-latency preferred leader while clients write'
     () => void cluster.begin(other, 'KV/Put', request).catch(() => {}),
   );
   preferred.start();
-  await cluster.until('the move', () => memberAt(other).replica.leader === 'n1', 30_000);
+  await cluster.until(
+    'the leadership transfer to n1',
+    () => memberAt(other).replica.leader === 'n1',
+    30_000,
+  );
 });
 
 test('with --election-timeout set, a member without a leader considers itself isolated after two to three timeouts', async () => {
@@ -115,10 +125,10 @@ test('with --election-timeout set, a member without a leader considers itself is
     isIsolated = true;
   });
   cluster.hosts.partition([follower.address]);
-  await cluster.until('the loss of the leader', () => member.replica.leader === null);
+  await cluster.until('detecting the loss of the leader', () => member.replica.leader === null);
   await cluster.pass(10_000);
   assert.ok(!isIsolated);
-  await cluster.until('the isolation', () => isIsolated, 5000);
+  await cluster.until('detecting the isolation', () => isIsolated, 5000);
 });
 
 test('a rejoining member corrects a stale peer address that it received at bootstrap', async (t) => {
@@ -139,9 +149,9 @@ test('a rejoining member corrects a stale peer address that it received at boots
     `--initial-cluster=n1=${peerUrlOf('n1')},n2=${rejoining.peerUrl}`,
   ];
   rejoining.start();
-  await cluster.until('the start', () => Boolean(rejoining.process?.member));
+  await cluster.until('starting the member', () => Boolean(rejoining.process?.member));
 
   outdated.mock.restore();
 
-  await cluster.until('the rejoin', () => rejoining.process?.isReady);
+  await cluster.until('rejoining the cluster', () => rejoining.process?.isReady);
 });

@@ -36,7 +36,7 @@ async function startWithKeys(count: number, flags: readonly string[] = []): Prom
 const healingsOf = (directory: string): string[] =>
   readdirSync(join(directory, 'damaged')).map((name) => join(directory, 'damaged', name));
 
-test('a member with a corrupt log recommends --rejoin, and heals itself when given that flag', async () => {
+test('a member with a corrupt log recommends --rejoin, and repairs itself when given that flag', async () => {
   const members = await startWithKeys(3);
   const directory = members.dataOf(2);
   const before = await headerAt(members.ports[2]);

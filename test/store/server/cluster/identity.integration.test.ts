@@ -96,7 +96,11 @@ test('a member rejected for its empty data directory can join after it is added 
   for (const at of [0, 1, 2]) await members.kill(at);
   rmSync(members.dataOf(2), { recursive: true });
   await members.restart(2, listens);
-  assert.equal((await headerAt(members.ports[2])).cluster_id, undefined, 'it knows no cluster');
+  assert.equal(
+    (await headerAt(members.ports[2])).cluster_id,
+    undefined,
+    'the member must not have a cluster ID yet',
+  );
   await Promise.all([members.restart(0), members.restart(1)]);
   assert.match(await members.untilEnded(2), /its directory is empty/);
   const [port, peerURLs] = [members.ports[0], [members.peerUrlOf(2)]];

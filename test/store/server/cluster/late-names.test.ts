@@ -1,4 +1,4 @@
-/** Host names that resolve late, or lead to a previous address. */
+/** Host names that resolve late, or to an outdated address. */
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';

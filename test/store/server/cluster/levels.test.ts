@@ -106,7 +106,7 @@ test('adding a member cancels a concurrent feature level increase, because it ma
   roster.raise({ level: 1, members: ['a', 'b'] });
   assert.equal(roster.level, 1);
   roster.raise({ level: 0, members: ['a', 'b'] });
-  assert.equal(roster.level, 1, 'it never sinks');
+  assert.equal(roster.level, 1, 'the feature level must never decrease');
 });
 
 const remedy = RegExp(

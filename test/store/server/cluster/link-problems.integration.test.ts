@@ -66,7 +66,7 @@ async function nodeWith(t: TestContext, tls: Tls, clock = stoppedClock) {
   });
   t.after(() => node.links.close());
   const remedy = async (): Promise<string> => {
-    await until('the caller is refused', () => faults.length > 0);
+    await until('the inbound connection is rejected', () => faults.length > 0);
     return faults.map((fault) => unknownPeerProblem(fault).remedy).join();
   };
   return { address: addresses['a'] ?? '', faults, remedy };
@@ -142,7 +142,7 @@ for (const maxVersion of ['TLSv1.2', 'TLSv1.3'] as const) {
 test('an inbound connection that never starts its handshake is closed without a warning', async (t) => {
   const node = await nodeWith(t, { ...own, ca: own.cert });
   const stranger = new RawClient(node.address);
-  await until('it is closed', () => stranger.isClosed);
+  await until('the node closes the connection', () => stranger.isClosed);
   assert.deepEqual(node.faults, []);
 });
 

@@ -1,4 +1,4 @@
-/** A voter of etcd whose log ends at a different entry joins the majority, unless that could lose a write. */
+/** After migration from etcd, a voter whose log differs joins the majority, unless that could lose a write. */
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';

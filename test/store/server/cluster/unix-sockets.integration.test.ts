@@ -32,6 +32,6 @@ test('members and ctl reach each other at Unix sockets, with and without TLS', a
   assert.equal(
     statSync(`${directory}/c0`).mode & 0o777,
     0o770,
-    'the umask decides who can connect',
+    "the socket's mode must follow the umask",
   );
 });

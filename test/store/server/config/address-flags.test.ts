@@ -1,4 +1,4 @@
-/** The addresses in the flags. */
+/** Parsing of the flags that take URLs and addresses. */
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';

@@ -121,7 +121,10 @@ test('config file errors include the file name and line', () => {
     ['name: [a, b]', /etcd.yml:1: name must not be a list$/],
     ['data-dir:\n  name: a', /etcd.yml:1: data-dir must not be a section$/],
     ['client-transport-security: true', /etcd.yml:1: client-transport-security must be a section/],
-    ['client-transport-security:\n\u00a0\u00a0cert-file: a', /etcd.yml:2: "%C2%A0%C2%A0cert-file"/],
+    [
+      'client-transport-security:\n\u00a0\u00a0cert-file: a',
+      /etcd.yml:2: invalid setting name "%C2%A0%C2%A0cert-file"/,
+    ],
     ['a: &a {}\n<<: *a', /etcd.yml:2: << must be the first key/],
     [Buffer.from('\nname: caf\xe9', 'latin1'), /etcd.yml:2: not in UTF-8/],
     ['#'.repeat(300_000), /etcd.yml is too long/],

@@ -107,7 +107,7 @@ test('the YAML parser agrees with the yaml package on documents that the package
     read++;
   }
   // The parser refuses a few rare forms, such as `|2`.
-  assert.ok(read > 0.9 * rounds, `${read}`);
+  assert.ok(read > 0.9 * rounds, `only ${read} of ${rounds} documents were compared`);
 });
 
 test('the YAML parser agrees with the yaml package on mutated documents, or rejects them', () => {
@@ -127,7 +127,10 @@ test('the YAML parser agrees with the yaml package on mutated documents, or reje
     assert.deepEqual(found, expected, JSON.stringify(text));
     compared++;
   }
-  assert.ok(compared > rounds / 4 && refused > rounds / 4, `${compared}, ${refused}`);
+  assert.ok(
+    compared > rounds / 4 && refused > rounds / 4,
+    `too few cases: ${compared} compared, ${refused} rejected`,
+  );
 });
 
 test('YAML lines inside brackets and quotes need no indentation, as in etcd', () => {

@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { blockBytesOf } from '../../../../src/store/server/directory/block-size.ts';
 
-const onLinux = { skip: process.platform !== 'linux' && 'it needs Linux' };
+const onLinux = { skip: process.platform !== 'linux' && 'requires Linux' };
 const virtiofs = { type: 0x65735546, bsize: 2 ** 20 };
 const nfs = { type: 0x6969, bsize: 2 ** 20 };
 const zfs = { type: 0x2fc12fc1, bsize: 2 ** 17 };

@@ -118,6 +118,7 @@ const changed = (bytes: Buffer, at: number): Buffer =>
 const middleOf = (bytes: Buffer): number =>
   Math.floor((bytes.findLastIndex(Boolean) + 1 || bytes.length) / 2);
 
+/** The kinds of corruption. Each returns the new contents of a file, or null to delete it. */
 const ways = {
   changed: (bytes: Buffer) => changed(bytes, middleOf(bytes)),
   cut: (bytes: Buffer) => bytes.subarray(0, middleOf(bytes)),
@@ -229,7 +230,7 @@ const rows: readonly Row[] = [
     file: () => readdirSync(data).find((name) => name.endsWith('.snapshot')) ?? '',
     outcomes: always('damaged'),
   },
-  { name: 'a table', file: tableOfSnapshot, outcomes: always('damaged') },
+  { name: 'an SSTable', file: tableOfSnapshot, outcomes: always('damaged') },
   {
     name: 'a complete segment',
     file: segment(-3),

@@ -1,4 +1,4 @@
-/** What members log and the doctor says about the speed of links. */
+/** Log warnings and doctor findings about slow peer links. */
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
@@ -63,8 +63,8 @@ test('a link that keeps up with its load causes no warning', () => {
       [0.5, { ...full, backlogMs: 9000 }],
     ],
     'a fast link under heavy load': [[60, { waitingBytes: 8e6, backlogMs: 80 }]],
-    'a far link on which TCP gains speed': [[60, { ...full, ...far, backlogMs: 3000 }]],
-    'a link that has become far': [
+    'a high-latency link during TCP slow start': [[60, { ...full, ...far, backlogMs: 3000 }]],
+    'a link whose latency has increased': [
       [1, {}],
       [1, far],
       [60, { ...full, ...far }],

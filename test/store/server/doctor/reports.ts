@@ -27,7 +27,7 @@ export const listing = (number: number, more = {}): KnownMember['listed'] => ({
   ...more,
 });
 
-/** The report of one of the members n1, n2, …, of which n1 leads. */
+/** Builds the report of one of the members n1, n2, …, where n1 is the leader by default. */
 export function reportOf(node: string, { sees = {}, ...changes }: Changes = {}, size = 3): Report {
   const { leader = 'n1' } = changes;
   const members = Array.from({ length: size }, (_, at) => {

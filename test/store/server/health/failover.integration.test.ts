@@ -37,7 +37,7 @@ test('clients fail over from a follower with a full disk', needsSmallDisk, async
   const endpoints = members.endpoints.split(',');
   const [port = 0, url] = [members.ports[2], `http://${endpoints[2]}`];
   const writer = connect({ endpoints: endpoints.slice(0, 2), timeoutMs: hangMs });
-  // Each client begins at a random member.
+  // Each client connects to a random member first.
   const clients = Array.from({ length: 20 }, () => connect({ endpoints, timeoutMs: hangMs }));
   t.after(() => {
     for (const client of [writer, ...clients]) client.close();
@@ -51,7 +51,7 @@ test('clients fail over from a follower with a full disk', needsSmallDisk, async
   await members.untilLogged(2, /out of service/);
   await writer.put('key', 'changed');
 
-  await t.test('watches and writes of the client continue', async () => {
+  await t.test('client watches and writes continue on other members', async () => {
     for (const watch of watches) assert.equal((await watch.next()).value?.value, 'changed');
     for (const client of clients) await client.put('other', '');
   });
@@ -72,7 +72,7 @@ test('clients fail over from a follower with a full disk', needsSmallDisk, async
     assert.equal((await post(port, 'kv/range', { key: btoa('key') })).status, 503);
   });
 
-  await t.test('a new stream is refused', async () => {
+  await t.test('a new gRPC stream is refused before it starts', async () => {
     const client = await GrpcClient.connect(port);
     const renewal = client.unary('/etcdserverpb.Lease/LeaseKeepAlive', new Uint8Array(0));
     await assert.rejects(
@@ -88,7 +88,7 @@ test('clients fail over from a follower with a full disk', needsSmallDisk, async
     session.destroy();
   });
 
-  await t.test('probes name the condition, and Status works', async () => {
+  await t.test('/health reports the cause of the outage, and Status still succeeds', async () => {
     assert.match(await (await fetch(`${url}/health`)).text(), /"false".*(space|out of service)/);
     assert.equal((await post(port, 'maintenance/status', {})).status, 200);
   });

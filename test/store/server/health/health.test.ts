@@ -180,7 +180,7 @@ test('consecutive slow fsyncs raise the slow disk warning, and isolated ones do 
   for (let at = 0; at < 100; at++) onPersisted(1, 0, at % 5 === 4 ? 1 : 400);
   assert.equal(health.evaluate().size, 0);
   for (let at = 0; at < 10; at++) onPersisted(1, 50, 150);
-  assert.match(`${health.evaluate().get('disk')?.cause}`, /10 syncs .* 200 ms/);
+  assert.match(`${health.evaluate().get('disk')?.cause}`, /10 consecutive log fsyncs .* 200 ms/);
   await clock.advance(11_000);
   assert.equal(health.evaluate().size, 0);
 });
@@ -260,7 +260,7 @@ test('a corrupt member, a learner and a stalled member are reported as not healt
   assert.equal((await ask('/readyz/non_learner'))[0], 503);
   roster([]);
   stalls.isStalled = true;
-  member.query = () => assert.fail('a probe waits for a read');
+  member.query = () => assert.fail('a health check must not wait for a read on a stalled member');
   for (const target of ['/readyz', '/health'])
     assert.match((await ask(target))[1], /out of service/);
 });

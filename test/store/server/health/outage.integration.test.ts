@@ -51,7 +51,7 @@ function keepWriting(cluster: FarCluster, machine: Machine, bytes = 5000): () =>
   });
 }
 
-/** Begins a call that stays open. */
+/** Starts a call without a deadline, and records its messages and its error. */
 function open({ process }: Machine, path: string, request: Uint8Array) {
   assert.ok(process?.frontend);
   const result = { path, messages: [] as Buffer[], error: '' };
@@ -70,7 +70,7 @@ function open({ process }: Machine, path: string, request: Uint8Array) {
 const outagesOf = ({ world }: FarCluster): number =>
   world.reached.get('a member is out of service') ?? 0;
 
-/** Makes each batch of commands wait. */
+/** Makes the member's state machine await `delay` before each batch of commands. */
 function delayCommands(t: TestContext, { process }: Machine, delay: () => Promise<void>): void {
   assert.ok(process?.frontend);
   const { machine } = process.frontend;
@@ -135,7 +135,7 @@ for (const [fault, begin] of Object.entries(faults)) {
       await call(cluster, other, 'KV/Put', putRequest.encode({ key: 'key' }));
 
       end();
-      await cluster.until('the recovery', () => health.messages.length === 3, 15_000);
+      await cluster.until('returning to service', () => health.messages.length === 3, 15_000);
       const request = rangeRequest.encode({ key: 'rejected' });
       assert.equal((await cluster.call(2000, victim, 'KV/Range', request, rangeResponse)).count, 0);
       const statuses = health.messages.map((bytes) => healthCheckResponse.decode(bytes).status);
@@ -179,7 +179,7 @@ test('a follower with a very slow disk does not flap in and out of service', asy
   await cluster.pass(60_000);
   assert.equal(outagesOf(cluster), 2);
   speedUp();
-  await cluster.until('the recovery', () => memberAt(follower).outage === null, 20_000);
+  await cluster.until('returning to service', () => memberAt(follower).outage === null, 20_000);
 });
 
 test('an overloaded follower that sheds all requests is not treated as stalled', async (t) => {
@@ -198,7 +198,7 @@ test('a follower that restarts on a full disk answers Status', async () => {
   await cluster.pass(3000);
   follower.kill(false);
   follower.start();
-  await cluster.until('the open port', () => Boolean(follower.process?.frontend), 10_000);
+  await cluster.until('opening the client port', () => Boolean(follower.process?.frontend), 10_000);
   await call(cluster, follower, 'Maintenance/Status', empty);
   await assert.rejects(call(cluster, follower, 'KV/Range', read), rejected);
 });
@@ -226,10 +226,10 @@ test('a follower is out of service during a long snapshot transfer', async () =>
   await cluster.pass(20_000);
   stop();
   cluster.hosts.partition([]);
-  await cluster.until('the contact', () => memberAt(far).replica.leader !== null);
+  await cluster.until('reconnecting to the leader', () => memberAt(far).replica.leader !== null);
   await cluster.pass(5000);
   await assert.rejects(call(cluster, far, 'KV/Range', read), rejected);
-  await cluster.until('the recovery', () => memberAt(far).outage === null);
+  await cluster.until('returning to service', () => memberAt(far).outage === null);
   assert.deepEqual([far.process?.counts.snapshots, outagesOf(cluster)], [1, 1]);
 });
 
@@ -238,7 +238,7 @@ test('a follower with a full disk serves calls that free space, but no stale rea
   const [leader, follower] = cluster.byRole;
   follower.volume.fill(true);
   keepWriting(cluster, leader);
-  await cluster.until('the outage', () => memberAt(follower).outage === 'diskFull');
+  await cluster.until('detecting the full disk', () => memberAt(follower).outage === 'diskFull');
   await assert.rejects(call(cluster, follower, 'KV/Range', localRead), rejected);
   await call(cluster, follower, 'KV/DeleteRange', deleteRangeRequest.encode({ key: 'key' }));
   const { revision } = memberAt(leader);
@@ -251,7 +251,7 @@ test('a partitioned member serves serializable reads', async () => {
   const cluster = await startCluster();
   const [, follower] = cluster.byRole;
   cluster.hosts.partition([follower.address]);
-  await cluster.until('the outage', () => memberAt(follower).outage === 'partitioned');
+  await cluster.until('detecting the partition', () => memberAt(follower).outage === 'partitioned');
   await call(cluster, follower, 'KV/Range', localRead);
   await call(cluster, follower, 'KV/RangeStream', localRead);
 });
@@ -266,7 +266,7 @@ test('a Lock call interrupted by an outage keeps its key, so that its client can
   const waiter = open(follower, lockPath, lockWith(2n));
   await cluster.pass(100);
   cluster.hosts.partition([follower.address]);
-  await cluster.until('the interruption', () => waiter.error !== '');
+  await cluster.until('aborting the Lock call', () => waiter.error !== '');
   await call(cluster, leader, 'Lease/LeaseRevoke', leaseRequest.encode({ ID: 1n }));
   await call(cluster, leader, lockPath, lockWith(2n));
 
@@ -284,9 +284,9 @@ test('a follower with a full disk revokes the lease that it granted for a waitin
   await call(cluster, leader, lockPath, lock);
   open(follower, lockPath, lock);
   const leaseCount = (): number => [...memberAt(leader).machine.leases.all()].length;
-  await cluster.until('the grant', () => leaseCount() === 2);
+  await cluster.until('granting the lease', () => leaseCount() === 2);
   await cluster.pass(100);
   follower.volume.fill(true);
   keepWriting(cluster, leader);
-  await cluster.until('the revocation', () => leaseCount() === 1, 6000);
+  await cluster.until('revoking the lease', () => leaseCount() === 1, 6000);
 });

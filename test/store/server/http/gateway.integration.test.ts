@@ -1,4 +1,4 @@
-/** The JSON gateway over both versions of HTTP, and long ranges as streams. */
+/** The JSON gateway over HTTP/1.1 and HTTP/2, and streaming of large ranges. */
 
 import assert from 'node:assert/strict';
 import { connect } from 'node:http2';
@@ -32,8 +32,12 @@ test('the JSON gateway serves every method, and streams watch events', async () 
     return { status: response.status, answer: JSON.parse(await response.text()) };
   };
   const { dbSizeInUse, downgradeInfo } = (await post('maintenance/status', {})).answer;
-  assert.deepEqual(downgradeInfo, {}, 'clients read its fields');
-  assert.ok(dbSizeInUse > 0, 'a store without keys has a size, too');
+  assert.deepEqual(
+    downgradeInfo,
+    {},
+    'downgradeInfo must be present, because clients read its fields',
+  );
+  assert.ok(dbSizeInUse > 0, 'an empty store must report a nonzero size');
   const [key, value] = [base64('a'), base64('1')];
   const events: string[] = [];
   /** Watches over HTTP/2, until two changes were seen. */
@@ -62,11 +66,15 @@ test('the JSON gateway serves every method, and streams watch events', async () 
 
   const hash = async () => (await post('maintenance/hashkv', {})).answer.hash;
   const before = await hash();
-  assert.ok(before > 0, 'a store without keys has a hash, too');
+  assert.ok(before > 0, 'an empty store must report a nonzero hash');
   await post('kv/put', { key, value });
   const first = await hash();
   await post('kv/put', { key, value: base64('2') });
-  assert.equal(new Set([before, first, await hash()]).size, 3, 'the hash is of the contents');
+  assert.equal(
+    new Set([before, first, await hash()]).size,
+    3,
+    'the hash must change with the contents',
+  );
 
   const lease = (await post('lease/grant', { TTL: '20', ID: 7 })).answer;
   assert.deepEqual([lease.ID, lease.TTL], ['7', '20']);
@@ -90,7 +98,11 @@ test('the JSON gateway serves every method, and streams watch events', async () 
 
   const { leader } = (await post('maintenance/status', {})).answer;
   const transfer = await post('maintenance/transfer-leadership', { targetID: leader });
-  assert.deepEqual(transfer, { status: 200, answer: {} }, 'to the leader itself');
+  assert.deepEqual(
+    transfer,
+    { status: 200, answer: {} },
+    'a transfer to the current leader must succeed',
+  );
 });
 
 test("a watch from before the first revision is rejected with etcd's error message", async () => {
@@ -144,7 +156,11 @@ test('the gateway accepts numbers and enums in any notation', () => {
   for (const limit of [1500, '1500', '1.5e3', '15000E-1', '1500.00']) {
     assert.equal(read({ limit }).limit, 1500);
   }
-  assert.equal(read({ limit: '9223372036854775807' }).limit, 2 ** 63, 'it does not wrap around');
+  assert.equal(
+    read({ limit: '9223372036854775807' }).limit,
+    2 ** 63,
+    'the largest int64 must not wrap around',
+  );
   assert.equal(read({ limit: '-9223372036854775808' }).limit, -(2 ** 63));
   for (const limit of ['9223372036854775808', '1e19', '1e999999999', '1.5', '', [1], true]) {
     assert.throws(() => read({ limit }), /limit (must be an integer|is out of range)/);
@@ -170,7 +186,7 @@ test('the gateway parses requests regardless of chunk boundaries', () => {
     const values = new JsonSplitter(1000, (value) => found.push(value));
     for (let at = 0; at < text.length; at += length) values.push(text.subarray(at, at + length));
     values.end();
-    assert.deepEqual(found, [{ a: '}"{' }, { b: { c: 1 } }, {}], `${length} bytes at once`);
+    assert.deepEqual(found, [{ a: '}"{' }, { b: { c: 1 } }, {}], `${length} bytes per chunk`);
   }
 });
 

@@ -1,4 +1,4 @@
-/** The objects in a body of the JSON gateway. */
+/** Splitting a gateway request body into JSON objects. */
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
@@ -12,7 +12,7 @@ function valuesIn(text: string, partBytes: number): unknown[] {
   const deadlineMs = performance.now() + hangMs;
   for (let at = 0; at < bytes.length; at += partBytes) {
     values.push(bytes.subarray(at, at + partBytes));
-    assert.ok(performance.now() < deadlineMs, 'it takes too long');
+    assert.ok(performance.now() < deadlineMs, 'timed out splitting the body');
   }
   values.end();
   return found;

@@ -18,7 +18,7 @@ interface Probe extends Request {
   readonly until?: RegExp;
   /** The data to send over a WebSocket. */
   readonly messages?: readonly string[];
-  /** Whether only the status is compared. */
+  /** Whether the body is server-specific, so that only the status and headers are compared. */
   readonly isOwnText?: boolean;
 }
 
@@ -70,7 +70,9 @@ async function answerOf(port: number, probe: Probe) {
   const { target, until, messages, verb } = probe;
   const wire = new Wire(port);
   const { socket } = wire;
-  socket.setTimeout(hangMs, () => socket.destroy(new Error(`no end of ${JSON.stringify(probe)}`)));
+  socket.setTimeout(hangMs, () =>
+    socket.destroy(new Error(`timed out waiting for the response to ${JSON.stringify(probe)}`)),
+  );
   const head = await wire.ask(
     messages ? { ...probe, headers: { ...handshake, ...probe.headers } } : probe,
   );
@@ -80,7 +82,7 @@ async function answerOf(port: number, probe: Probe) {
     for (const message of messages ?? []) wire.socket.write(frame(1, message));
     while (!isDone()) {
       const { first, text } = await wire.frame();
-      assert.equal(first, 0x81, `${text} after ${texts}`);
+      assert.equal(first, 0x81, `expected a final text frame, got ${text} after ${texts}`);
       texts.push(text);
     }
   } else if (verb !== 'HEAD') {
@@ -134,7 +136,7 @@ class Pair {
 
   check(): void {
     const lines = this.faults.slice(0, 10).map((fault) => JSON.stringify(fault).slice(0, 5000));
-    assert.ok(lines.length === 0, `${this.faults.length} answers differ:\n${lines.join('\n')}`);
+    assert.ok(lines.length === 0, `${this.faults.length} responses differ:\n${lines.join('\n')}`);
   }
 }
 

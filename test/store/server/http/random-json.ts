@@ -1,4 +1,4 @@
-/** Random requests for the JSON gateway, in all the spellings that JSON has for protobuf, and some wrong ones. */
+/** Random requests for the JSON gateway, in every notation of protobuf's JSON mapping, with some invalid values. */
 
 import { createRandom, nextInteger, type Random } from '../../../../src/raft/random.ts';
 import type { Field, MessageType } from '../../../../src/rpc/protobuf/message-type.ts';
@@ -84,7 +84,7 @@ export class RandomJson {
       const at = this.below(names.length);
       return this.pick([`"${names[at]}"`, `"${names[at]}"`, `${at}`, `${at}.0`, '"other"']);
     }
-    // Within a transaction, etcd takes a negative revision for a compacted one.
+    // Within a transaction, etcd treats a negative revision as compacted.
     if (name === 'revision' && depth > 0) return this.integer(this.#integer() & (2n ** 63n - 1n));
     if (kind !== 'bytes') return this.integer();
     const text = base64(name === 'value' && this.below(5) === 0 ? '' : this.pick(keys));

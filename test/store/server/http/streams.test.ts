@@ -73,7 +73,7 @@ async function start(t: TestContext, flags: readonly string[] = [], budgetBytes 
   });
   const { port } = listener;
   t.after(() => listener.close(0));
-  const lastWatch = (): StreamCall => watches.at(-1) ?? assert.fail('no watch');
+  const lastWatch = (): StreamCall => watches.at(-1) ?? assert.fail('no Watch call was started');
   return { port, listener, seen, accounts, lastWatch };
 }
 

@@ -32,7 +32,7 @@ export function frame(opcode: number, text: string, isFinal = true): Buffer {
   return Buffer.concat([Buffer.from(head), payload.map((byte, at) => byte ^ (mask[at % 4] ?? 0))]);
 }
 
-/** The headers that ask for a WebSocket, with the key of RFC 6455. */
+/** The headers of a WebSocket upgrade request, with the sample key from RFC 6455. */
 export const handshake = {
   Connection: 'Upgrade',
   Upgrade: 'websocket',
@@ -94,11 +94,11 @@ export class Wire {
   /** Reads a chunk. The final chunk is empty. */
   async chunk(): Promise<string> {
     const chunk = await this.#take(Number.parseInt(await this.#line(), 16));
-    assert.equal(await this.#line(), '', 'a chunk has the length that it announces');
+    assert.equal(await this.#line(), '', 'a chunk must have its declared length');
     return String(chunk);
   }
 
-  /** The next frame of a WebSocket. `first` has the opcode, and 0x80 at the end of a message. */
+  /** Reads a WebSocket frame. `first` is its first byte: the opcode, plus the FIN bit (0x80) if it ends a message. */
   async frame(): Promise<{ readonly first: number; readonly text: string }> {
     const [first = 0, size = 0] = await this.#take(2);
     const more = await this.#take(size < 126 ? 0 : size === 126 ? 2 : 8);
@@ -108,7 +108,10 @@ export class Wire {
 
   async #line(): Promise<string> {
     while (!this.#unread.includes('\r\n')) {
-      assert.ok(await this.#fill(this.#unread.length + 1), 'the connection has ended');
+      assert.ok(
+        await this.#fill(this.#unread.length + 1),
+        'the connection closed before the end of the line',
+      );
     }
     return String(await this.#take(this.#unread.indexOf('\r\n') + 2)).slice(0, -2);
   }

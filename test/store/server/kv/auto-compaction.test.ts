@@ -18,7 +18,7 @@ const hour: Retention = { mode: 'periodic', ms: 60 * minuteMs };
 /** A fake member whose revision advances once a minute. */
 class Compacting {
   readonly #clock = new VirtualClock();
-  /** Each compaction, and when it came. */
+  /** The compactions so far, each formatted as `REVISION at MINUTE`. */
   readonly made: string[] = [];
   saved: readonly Sample[] = [];
   isLeader = true;

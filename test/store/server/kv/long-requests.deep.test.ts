@@ -1,4 +1,4 @@
-/** Requests far above the usual limit, on three members. */
+/** Requests far above the default size limit, on three members. */
 
 import assert from 'node:assert/strict';
 import { deepTest } from '../../../support/tiers.ts';

@@ -7,7 +7,7 @@ import { Members, post } from '../members.ts';
 
 /** The number of keys, chosen to exceed JavaScript's limit on function arguments. */
 const keys = 130_000;
-/** How many operations a transaction may have. */
+/** The maximum number of operations in a transaction. */
 const together = 128;
 const writers = 16;
 

@@ -137,7 +137,7 @@ class Service {
   }
 }
 
-/** A response, or the message of its rejection. */
+/** Returns the model's response, or the error message if the model rejects the request. */
 function answerOf(answer: () => unknown): unknown {
   try {
     return answer();

@@ -39,7 +39,7 @@ const { ports } = members;
 const clients = await Promise.all(ports.map((port) => GrpcClient.connect(port)));
 after(() => clients.map((client) => client.close()));
 
-/** Calls a member by gRPC or as JSON. */
+/** Calls a member over gRPC or the JSON gateway, chosen at random. */
 async function call<Answer>(path: string, request: object, at = draw(3)): Promise<Answer> {
   const { method, request: type, response } = routes[path] as Route;
   if (isDrawn()) {
@@ -168,7 +168,7 @@ test('keys, leases and watches on three members match a reference model', async 
   const at = draw(3);
   const stream = open<WatchResponse>('watch', {}, at);
   const watches = new Map<number | bigint, Watching>();
-  /** Reads responses up to the first of this kind. */
+  /** Reads responses until one satisfies `isLast`, and returns it. */
   const until = async (isLast: (answer: WatchResponse) => boolean): Promise<WatchResponse> => {
     for (;;) {
       const answer = await stream.next();
@@ -185,7 +185,7 @@ test('keys, leases and watches on three members match a reference model', async 
     } else if (events.length === 0) {
       if (watch !== undefined) watch.isIdle = true;
       for (const each of watch ? [watch] : watches.values()) each.check(header?.revision ?? 0);
-    } else assert.ok(watch !== undefined, 'a cancelled watch receives no responses');
+    } else assert.ok(watch !== undefined, 'a cancelled watch must not receive events');
   };
   for (let round = 0; round < 6; round++) {
     for (let count = 0; count < 20; count++) {

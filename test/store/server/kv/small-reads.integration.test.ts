@@ -11,7 +11,7 @@ import { watchRequest } from '../../../../src/store/api/watch.ts';
 import { sortOrders, sortTargets } from '../../../../src/store/mvcc/requests.ts';
 import { Members, post } from '../members.ts';
 
-/** Node.js's client, because it reads a stream only as fast as its reader does. */
+/** Starts a gRPC call with Node.js's HTTP/2 client, which applies backpressure if the response is read slowly. */
 function open(session: ClientHttp2Session, path: string, request: Uint8Array): ClientHttp2Stream {
   const headers = { ':method': 'POST', ':path': path, 'content-type': 'application/grpc' };
   const prefix = Buffer.alloc(5);
@@ -37,7 +37,7 @@ const ranges: Record<string, Partial<api.RangeRequest>> = {
   'one key': { key: 'small/1' },
   'one long value': { key: 'long' },
   'an earlier version': { key: 'small/1', revision: 2 },
-  'some hundred keys': below('small'),
+  'a few hundred keys': below('small'),
   'a page': { ...below('large'), limit: 2 },
   'a page of an earlier revision': { ...below('large'), limit: 2, revision: 20 },
   'a count': { ...below('large'), countOnly: true },
@@ -57,7 +57,7 @@ const smallCalls: readonly (readonly [name: string, path: string, request: Uint8
   ]),
   ['the newest key', kv('Range'), api.rangeRequest.encode({ ...below('large'), ...newest })],
   [
-    'a deletion that returns its pairs',
+    'a deletion with prevKv',
     kv('DeleteRange'),
     api.deleteRangeRequest.encode({ ...below('none'), prevKv: true }),
   ],
@@ -66,7 +66,7 @@ const smallCalls: readonly (readonly [name: string, path: string, request: Uint8
     '/etcdserverpb.Lease/LeaseTimeToLive',
     leaseTimeToLiveRequest.encode({ ID: 1n, keys: true }),
   ],
-  ['the leases', '/etcdserverpb.Lease/LeaseLeases', new Uint8Array(0)],
+  ['the list of leases', '/etcdserverpb.Lease/LeaseLeases', new Uint8Array(0)],
   ['a lock', '/v3lockpb.Lock/Lock', lockRequest.encode({ name: 'lock', lease: 1n })],
 ];
 

@@ -95,7 +95,7 @@ test('a serializable read waits until acknowledged writes are applied, unless th
   member.setLeader(null, 1);
   assert.deepEqual(reads, ['first', 'second']);
   late.catchUp();
-  assert.deepEqual(reads, ['first', 'second'], 'each is answered once');
+  assert.deepEqual(reads, ['first', 'second'], 'each read must run only once');
 });
 
 test('a serializable read fails if an acknowledged write is not applied in time', async () => {

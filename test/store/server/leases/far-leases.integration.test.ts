@@ -102,7 +102,10 @@ test('a follower that is behind renews a lease that it does not know yet, and re
     linkOf: (...ends) => (ends.join().includes('n3') ? { bitsPerSecond: 1e6 } : {}),
   });
   const [near, , behind] = cluster.machines as [Machine, Machine, Machine];
-  await cluster.until('the move', () => memberAt(behind).replica.leader === 'n1');
+  await cluster.until(
+    'the leadership transfer to n1',
+    () => memberAt(behind).replica.leader === 'n1',
+  );
   await cluster.call(1000, near, 'KV/Put', largePut, putResponse);
   const { ID } = await grant(cluster, near, 30);
   assert.equal(await renew(cluster, behind, ID, 300), 30);

@@ -1,4 +1,4 @@
-/** Long leases in a cluster that elects and restarts often, on virtual time. */
+/** Long leases in a cluster with frequent elections and restarts, on virtual time. */
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
@@ -32,7 +32,7 @@ class Cluster {
   readonly #members = new Map<string, Running>();
   #term = 0;
   #leader: string | null = null;
-  /** Whether the leader writes no renewals to the log. */
+  /** Whether the leader emulates an older version, which writes no renewals to the log. */
   #isEarlierVersion = false;
   commandCount = 0;
 
@@ -208,11 +208,11 @@ integrationTest(
         await cluster.pass(draw(20));
         for (const [id, untilMs] of promised) {
           if (cluster.has(id)) continue;
-          assert.ok(cluster.nowMs >= untilMs, `seed ${seed}: lease ${id} ends early`);
+          assert.ok(cluster.nowMs >= untilMs, `seed ${seed}: lease ${id} expired early`);
           promised.delete(id);
         }
       }
-      assert.ok(promised.size < 120, `seed ${seed}: leases end`);
+      assert.ok(promised.size < 120, `seed ${seed}: too few leases expired`);
     }
   },
 );

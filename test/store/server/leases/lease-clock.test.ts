@@ -125,7 +125,7 @@ test('in random schedules, each lease lasts for its promised TTL and eventually 
       await new Promise<void>((resolve) => void clock.after(draw(200), resolve));
       return isAnswering;
     });
-    /** Until when each lease must last. */
+    /** The earliest time at which each lease may expire. */
     const promised = new Map<bigint, number>();
     for (let step = 1; step < 300; step++) {
       const kind = draw(10);
@@ -146,7 +146,7 @@ test('in random schedules, each lease lasts for its promised TTL and eventually 
       await clock.advance(draw(500));
       for (const [id, untilMs] of promised) {
         if (keyspace.leases.get(id) !== undefined) continue;
-        assert.ok(clock.now() >= untilMs, `seed ${seed}: lease ${id} ends early`);
+        assert.ok(clock.now() >= untilMs, `seed ${seed}: lease ${id} expired early`);
         promised.delete(id);
       }
     }
@@ -229,7 +229,7 @@ test('ten thousand simultaneous lease expiries are proposed in small batches', a
   await clock.advance(3000);
   assert.equal(keyspace.leases.size, 0);
   assert.equal(countIn(keyspace, 'live'), 0);
-  assert.ok(Math.max(...commands) <= 100, `${Math.max(...commands)} in one command`);
+  assert.ok(Math.max(...commands) <= 100, `${Math.max(...commands)} leases expired in one command`);
 });
 
 test("a lease that reuses an earlier lease's ID gets its own deadline", async () => {
@@ -285,7 +285,7 @@ test('a leader that stops right after its election stops retrying the command th
   attempts = 0;
   await virtual.advance(10_000);
   assert.equal(attempts, 0);
-  assert.equal(virtual.runNext(Number.MAX_SAFE_INTEGER), false, 'nothing keeps the process alive');
+  assert.equal(virtual.runNext(Number.MAX_SAFE_INTEGER), false, 'no timer may remain pending');
 });
 
 test('the memory of a revoked lease is freed immediately, regardless of its TTL', async () => {

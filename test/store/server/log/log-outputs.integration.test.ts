@@ -1,4 +1,4 @@
-/** The flags of the log, its files and their rotation. */
+/** Logging flags, log files and log rotation. */
 
 import assert from 'node:assert/strict';
 import * as fs from 'node:fs';

@@ -5,7 +5,7 @@ import { test } from 'node:test';
 import { createLog } from '../../../../src/store/server/log/logger.ts';
 import { maxBufferedBytes, Output } from '../../../../src/store/server/log/output.ts';
 
-/** An output that takes `room` bytes, and then fails with this code. */
+/** Creates an output whose device accepts `freeBytes` bytes, and then fails with this error code. */
 function start(code: string) {
   const parts: Uint8Array[] = [];
   const retries: (() => void)[] = [];

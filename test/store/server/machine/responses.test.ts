@@ -16,7 +16,7 @@ test('a large transaction response encoded in parts equals the response encoded 
     version: 2,
     lease: 0n,
   }));
-  /** The answers to one operation of each kind. */
+  /** Encodes and decodes a transaction response with one operation of each kind. */
   const decoded = (kvs: typeof pairs) => {
     const [count, revision] = [pairs.length, 4];
     const responses: TxnResult['responses'] = [

@@ -108,7 +108,7 @@ const put = commandOf(commandKinds.put, putRequest.encode({ key: 'a', value: 'bc
 
 for (const [name, valid] of Object.entries({
   'a batch': batchOf([put, put]),
-  'the earlier command for puts': Buffer.from(`10${'0a070a016112026263'.repeat(2)}`, 'hex'),
+  'a legacy multi-put command': Buffer.from(`10${'0a070a016112026263'.repeat(2)}`, 'hex'),
 })) {
   test(`${name} with a corrupted byte fails validation if and only if applying it would stop the node`, () => {
     const changedAt = (at: number): Uint8Array[] =>
@@ -175,7 +175,7 @@ function collecting(createKeyspace: () => Keyspace) {
   return { machine, garbage };
 }
 
-/** Like `collecting`, with many versions of a key. */
+/** A state machine with automatic garbage collection, and 2,000 versions of one key. */
 function withVersions() {
   const { machine, garbage } = collecting(keyspaceInMemory);
   for (let at = 0; at < 2000; at++) {

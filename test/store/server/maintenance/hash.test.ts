@@ -28,7 +28,7 @@ test('the keyspace hash is stable across versions', async () => {
   assert.equal(
     await hashOf(keyspace.view(), 3, () => null),
     crc32c(bytes),
-    'at an earlier revision',
+    'the hash at an earlier revision must not change',
   );
   assert.notEqual(await hashOf(keyspace.view(), 0, () => null), crc32c(bytes));
   await assert.rejects(hashOf(keyspace.view(), 9, () => null));
@@ -52,6 +52,6 @@ test('hashing a large keyspace uses bounded memory', async () => {
       },
     });
     assert.equal(await stepByStep(all, () => null), 3300);
-    assert.ok(most <= 4_000_000, `${most} bytes at once`);
+    assert.ok(most <= 4_000_000, `${most} bytes were read in one batch`);
   }
 });

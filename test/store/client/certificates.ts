@@ -1,4 +1,4 @@
-/** Certificates for tests, made by openssl. */
+/** Certificates for tests, generated with openssl. */
 
 import { spawnSync } from 'node:child_process';
 import { X509Certificate } from 'node:crypto';
@@ -18,7 +18,7 @@ export interface CertificateOptions {
   readonly days?: number;
   /** The subject alternative names: `IP:127.0.0.1` or `DNS:example.org`. */
   readonly names?: string;
-  /** The extended key usage, such as `serverAuth`. Default: everything. */
+  /** The extended key usage, such as `serverAuth`. Default: unrestricted. */
   readonly usage?: string;
 }
 
@@ -54,7 +54,7 @@ export class TestCa {
     return { certFile, keyFile, cert: readFileSync(certFile), key: readFileSync(keyFile) };
   }
 
-  /** A revocation list with these certificates, as PEM. */
+  /** Returns a PEM-encoded CRL that revokes these certificates. */
   revoke(...revoked: readonly { readonly cert: Buffer }[]): string {
     const [index = '', config = '', list = ''] = ['index', 'config', 'list'].map((name) =>
       join(this.#directory, `crl.${name}`),

@@ -93,7 +93,11 @@ async function use(endpoints: readonly string[]): Promise<void> {
   const held = await store.lock('work');
   const impatient = AbortSignal.timeout(50);
   await assert.rejects(store.lock('work', { signal: impatient }), { name: 'TimeoutError' });
-  assert.equal(await store.count({ prefix: 'work/' }), 1, 'nobody waits any more');
+  assert.equal(
+    await store.count({ prefix: 'work/' }),
+    1,
+    "the aborted lock call's key must be deleted",
+  );
   await held.release();
   const nothing = store.watch({ from: 'b', to: 'a' });
   await assert.rejects(nothing.next(), /watcher range is empty/);

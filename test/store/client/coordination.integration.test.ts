@@ -35,7 +35,11 @@ async function testIncrement(a: Client, b: Client): Promise<void> {
     values,
     calls.map((_, at) => at + 1),
   );
-  assert.equal((await a.entry('n'))?.version, 2, 'one write for each client');
+  assert.equal(
+    (await a.entry('n'))?.version,
+    2,
+    'each client must batch its increments into one write',
+  );
   assert.equal(await a.withCodec(json()).increment('n', -401), -1);
 
   const [large, small] = [a.increment('n', -Number.MAX_SAFE_INTEGER), a.increment('n')];
@@ -69,13 +73,21 @@ async function testShouldRun(a: Client, b: Client): Promise<void> {
     const claims = await Promise.all([a, b, a, b].map((store) => store.shouldRun('mail', tick)));
     assert.equal(claims.filter(Boolean).length, 1);
   }
-  assert.equal(await b.shouldRun('mail', second(1)), false, 'a replica that was paused');
+  assert.equal(
+    await b.shouldRun('mail', second(1)),
+    false,
+    'a tick older than the last one must not run',
+  );
   assert.equal(await b.shouldRun(`mail:${second(3).toISOString()}`, 1), false);
   await a.put('stored:last-tick', '1970-01-01T00:00:02.000Z by-an-earlier-version');
   assert.equal(await b.shouldRun('stored', second(2)), false);
   assert.equal(await b.shouldRun('stored', second(3)), true);
 
-  assert.equal(await a.shouldRun('mail', new Date('2999-01-01')), true, 'a wrong clock');
+  assert.equal(
+    await a.shouldRun('mail', new Date('2999-01-01')),
+    true,
+    'a tick from a clock that is far ahead must run',
+  );
   await assert.rejects(b.shouldRun('mail', second(4)), /2999.*delete the key mail:last-tick$/);
   await b.delete('mail:last-tick');
   assert.equal(await b.shouldRun('mail', second(4)), true);
@@ -90,7 +102,11 @@ async function testWhileLeading(a: Client, b: Client): Promise<void> {
     events.emit('a', leadership);
     await once(signal, 'abort');
     if (stopping.signal.aborted)
-      assert.equal(await b.leader('boss'), 'a', 'until the work returns');
+      assert.equal(
+        await b.leader('boss'),
+        'a',
+        'leadership must be held until the callback returns',
+      );
     signal.throwIfAborted();
   };
   const onError = (error: unknown) => errors.push(error);
@@ -107,7 +123,7 @@ async function testWhileLeading(a: Client, b: Client): Promise<void> {
   const next = b.whileLeading('boss', () => events.emit('b'), { ...long, value: 'b' });
   stopping.abort();
   await Promise.all([leading, once(events, 'b')]);
-  assert.equal(await a.leader('boss'), 'b', 'also after its work has returned');
+  assert.equal(await a.leader('boss'), 'b', 'b must remain leader after its callback returns');
   b.close();
   await next;
   assert.deepEqual(errors.map(String), ['Error: a bug']);

@@ -13,7 +13,7 @@ import type { Subscription } from '../../../src/store/client/watch-multiplexer.t
 import { framed } from '../../rpc/framed.ts';
 import { hangMs } from '../../support/process.ts';
 
-/** Connects a client to a mock server that handles successive calls with the given handlers, in order. */
+/** Connects a client to a mock server that responds to each call with the result of the callback. */
 async function connectTo(
   t: TestContext,
   server: Http2Server,
@@ -91,7 +91,7 @@ test('a watch frees the events that a lagging reader has consumed, and bounds it
     await watch.next();
   }
   assert.equal(watch.unread, 1);
-  assert.ok(bytes() - before < 10_000_000, `${bytes() - before} bytes more`);
+  assert.ok(bytes() - before < 10_000_000, `the heap grew by ${bytes() - before} bytes`);
   while (!isPaused) change();
-  assert.ok(bytes() - before < 100_000_000, `${bytes() - before} bytes more`);
+  assert.ok(bytes() - before < 100_000_000, `the heap grew by ${bytes() - before} bytes`);
 });

@@ -52,7 +52,7 @@ async function attemptsOf(
     if (++attempts === 1) await meanwhile();
     tx.put(`attempt/${attempts}`, '');
   });
-  assert.equal(await store.delete({ prefix: 'attempt/' }), 1, 'only the last attempt writes');
+  assert.equal(await store.delete({ prefix: 'attempt/' }), 1, 'only the last attempt may write');
   return attempts;
 }
 

@@ -79,7 +79,7 @@ export class Relay {
     this.#doomed = request;
   }
 
-  /** Ends all connections. */
+  /** Closes all connections. */
   cut(): void {
     for (const socket of this.#sockets) socket.destroy();
   }

@@ -53,7 +53,7 @@ test(
       async (store) => assert.equal(await firstOutcome(store), 'led'),
       async (store) => assert.equal((await store.health({ timeoutMs: hangMs })).error, null),
     ];
-    // A client begins at a random endpoint.
+    // A client connects to a random endpoint first.
     const endpoints = [...Array<string>(4).fill(learner), voter];
     for (const call of [...calls, ...calls]) {
       using store = connect({ endpoints, timeoutMs: hangMs });

@@ -99,7 +99,8 @@ export class SlowLink {
       isSettled = true;
     });
     for (const untilMs = this.nowMs + 120_000; !isSettled; ) {
-      if (this.nowMs > untilMs) throw new Error('it takes too long');
+      if (this.nowMs > untilMs)
+        throw new Error('the promise did not settle within 120 s of virtual time');
       this.up.step();
       this.down.step();
       this.nowMs += stepMs;

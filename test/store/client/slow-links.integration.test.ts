@@ -184,9 +184,9 @@ test('after lease renewals fail over, the next write avoids the idle connection 
 });
 
 for (const [what, valueBytes, delayMs, expected] of [
-  ['grow while they are small and quick', 0, 0, [500, 1000, 2000, 4000, 8000, 8000]],
+  ['grow while responses are small and fast', 0, 0, [500, 1000, 2000, 4000, 8000, 8000]],
   ['do not grow when they are large', 3_000_000, 0, [500, 500]],
-  ['do not grow when they take a quarter of the time limit', 0, 2500, [500, 500]],
+  ['do not grow when they take a quarter of the timeout', 0, 2500, [500, 500]],
 ] as const) {
   test(`the pages of a client range read ${what}`, async (t) => {
     const limits: number[] = [];

@@ -24,7 +24,7 @@ export interface StoreOptions {
   readonly flags?: readonly string[];
 }
 
-/** Starts one member, which ends after the tests. Returns its address. */
+/** Starts one member, which is stopped after the tests. Returns its address. */
 export type StartStore = (options?: StoreOptions) => Promise<string>;
 
 function flagsOf({ tls, flags = [] }: StoreOptions): readonly string[] {

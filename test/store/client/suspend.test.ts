@@ -1,4 +1,4 @@
-/** Leases, locks and leaderships after the client's machine was suspended. */
+/** Leases, locks and leadership after the client's machine was suspended. */
 
 import assert from 'node:assert/strict';
 import { once } from 'node:events';

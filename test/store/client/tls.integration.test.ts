@@ -44,9 +44,9 @@ testWithEach(
       'without a certificate': {},
       'from another CA': new TestCa().issue('client'),
       'from the parent CA': root.issue('client'),
-      'signed by itself': own,
+      'self-signed': own,
       expired: authority.issue('expired', { days: -1 }),
-      'only for servers': authority.issue('server-only', { usage: 'serverAuth' }),
+      'with only the serverAuth usage': authority.issue('server-only', { usage: 'serverAuth' }),
     };
     const refused = Object.entries(strangers).map(async ([name, certificate]) => {
       assert.match((await errorOf(url, { ca, ...certificate }, 5000)).message, refusal, name);

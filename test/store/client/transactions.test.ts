@@ -43,5 +43,5 @@ test('a transaction reads all keys at one revision, even with concurrent reads',
   const store = connect({ endpoints: [await startBusyStore()] });
   const read = await store.transaction((tx) => Promise.all(['a', 'b', 'a', 'c'].map(tx.get, tx)));
   store.close();
-  assert.equal(new Set(read).size, 1, `${read}`);
+  assert.equal(new Set(read).size, 1, `expected reads at one revision, got ${read}`);
 });

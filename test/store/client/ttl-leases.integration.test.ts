@@ -1,4 +1,4 @@
-/** Keys that expire. */
+/** Keys that are written with `ttlSeconds`, and the leases that they share. */
 
 import assert from 'node:assert/strict';
 import { rangeRequest, rangeResponse } from '../../../src/store/api/kv.ts';

@@ -135,7 +135,7 @@ export class CurrentReplica<Query> {
   explain(): string {
     const { id, haltReason } = this.#lastStatus;
     if (this.#replica !== null) return this.#replica.explain();
-    return haltReason === null ? `${id} is healing` : `${id} has stopped: ${haltReason}`;
+    return haltReason === null ? `${id} is repairing its data` : `${id} has stopped: ${haltReason}`;
   }
 
   patienceMs(): number {

@@ -8,23 +8,23 @@ import type { Repairability } from '../startup/repairability.ts';
 export function remedyOf(repairability: Repairability, directory: string): string {
   switch (repairability) {
     case 'heals':
-      return 'This node heals itself as soon as a majority of voters with intact data approves. Check its disk';
+      return 'This node repairs itself as soon as a majority of voters with intact data approves. Check its disk';
     case 'noOption':
       return 'Start this node with the option rejoinAs, so that it gets a new copy of the data from the other nodes. Check its disk';
     case 'tooOften':
       return (
-        `Replace the disk of this node, because it has healed ${maxHealingsPerDay} times within 24 hours. ` +
-        `To let it heal again sooner, delete ${join(directory, damagedFolder)}`
+        `Replace the disk of this node, because it has repaired itself ${maxHealingsPerDay} times within 24 hours. ` +
+        `To allow another repair sooner, delete ${join(directory, damagedFolder)}`
       );
     case 'alone':
       return (
         'No other voter has a copy, so this node needs a backup or a repair: ' +
-        'see docs/library/corruption.md#when-a-node-cannot-heal'
+        'see docs/library/corruption.md#when-automatic-repair-is-not-possible'
       );
     case 'noMajority':
       return (
-        'A node heals itself only in a cluster of three or more voters: ' +
-        'see docs/library/corruption.md#when-a-node-cannot-heal'
+        'A node repairs itself only in a cluster of three or more voters: ' +
+        'see docs/library/corruption.md#when-automatic-repair-is-not-possible'
       );
     case 'dispensable':
       return (
@@ -32,7 +32,7 @@ export function remedyOf(repairability: Repairability, directory: string): strin
         'No commands are lost, provided that the other nodes have their data'
       );
     case 'unsupported':
-      return 'Replace this node. Self-healing requires TcpNetwork, and state machine files that support it';
+      return 'Replace this node. Automatic repair requires TcpNetwork, and state machine files that support it';
     case 'unknown':
       return (
         `Cannot verify that the files belong to this node. If they do, move ${directory} away, ` +

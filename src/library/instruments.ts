@@ -110,7 +110,7 @@ function registerDamage(registry: Registry, health: Health): void {
   registry.collectGauge(
     {
       name: 'raft_damaged',
-      help: 'Whether this node has found a damaged file and has not healed yet, 0 or 1. Normally 0.',
+      help: 'Whether this node has found a damaged file and has not repaired it yet, 0 or 1. Normally 0.',
     },
     () => Number(health.isDamaged()),
   );

@@ -278,7 +278,7 @@ export class NodeSupervisor<Query> {
     this.#nextStep = next;
     this.recovery.begin(this.commandVersion);
     if (this.replica.replica === null) return;
-    instruments.observer.onHalted?.('it is healing', null);
+    instruments.observer.onHalted?.('it is repairing its data', null);
     this.replica.retire();
     if (this.#role === null) return;
     const { role: previousRole } = this.#role;

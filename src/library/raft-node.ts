@@ -145,7 +145,7 @@ export class RaftNode<Command, Query, Result> {
     const { answer, formats, life } = this.#parts;
     if (life.ending.reason !== null || life.wrongState !== null || !life.recovery.hasState) {
       if (life.ending.hasBegun) throw this.#error('stopped', false, rejectionMessages.stopped);
-      throw this.#error('noLeader', false, life.exclusion ?? 'this node is healing');
+      throw this.#error('noLeader', false, life.exclusion ?? 'this node is repairing its data');
     }
     return formats.result.decode(bytesOf(answer(query as Query)));
   }

@@ -5,7 +5,7 @@
 
 import type { Happening } from './format.ts';
 
-/** A validator for one field. `expected` describes the allowed values, for error messages. */
+/** A validator for one field. `should` describes the allowed values, for error messages. */
 interface FieldValidator {
   readonly should: string;
   readonly accepts: (value: unknown) => boolean;

@@ -27,7 +27,7 @@ const notRenewedReason = 'the lease was not renewed in time';
 const leaseTimeMs = (): number => monotonicMs() + suspendedMs();
 
 /**
- * Like `channel.callTimed`, but converts `sentMs` to the `leaseTimeMs` clock. If the host is suspended during the call,
+ * Like `channel.ask`, but converts `sentMs` to the `leaseTimeMs` clock. If the host is suspended during the call,
  * the suspended time counts towards the lease's TTL.
  */
 async function timedCall(

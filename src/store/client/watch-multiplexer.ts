@@ -20,7 +20,7 @@ export interface Subscription {
   readonly rangeEnd: string;
   /** The next revision to deliver; 0 to start from the current one. */
   next: number;
-  /** Aborted if the store is restored or replaced, which invalidates `nextRevisionText`. Set by `WatchMultiplexer`. */
+  /** Aborted if the store is restored or replaced, which invalidates `next`. Set by `WatchMultiplexer`. */
   store?: AbortSignal;
   /** The highest store revision in any response to this watch. Set by `WatchMultiplexer`. */
   seen?: number;

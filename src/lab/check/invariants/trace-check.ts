@@ -48,7 +48,7 @@ export interface TraceCheckResult {
 /**
  * Replays and checks a trace in a single pass.
  *
- * @param isWhole whether the trace has all nodes; if not, cores are only replayed, and no rule is
+ * @param hasAllNodes whether the trace has all nodes; if not, cores are only replayed, and no rule is
  *   checked
  * @throws TraceError when the trace cannot be read
  */

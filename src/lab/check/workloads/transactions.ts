@@ -135,7 +135,7 @@ function validateReply<Read>(
   const steps = requested as readonly Step[];
   if (!Array.isArray(result)) return 'is not an array';
   if (result.length !== steps.length) {
-    return `has ${result.length} steps, but the request had ${steps.length}`;
+    return `has length ${result.length}, but the request had length ${steps.length}`;
   }
   for (const [position, [verb, key, value]] of steps.entries()) {
     const step: Json = result[position] ?? null;

@@ -193,16 +193,16 @@ class ClientEventReader {
     }
     const was = `its ${open.invocation.f} of line ${open.line}`;
     if (type === 'invoke') {
-      throw new MalformedHistory(line, `process ${process} invokes a ${f} while ${was} is open`);
+      throw new MalformedHistory(line, `process ${process} invokes ${f} while ${was} is open`);
     }
     if (f !== open.invocation.f) {
-      throw new MalformedHistory(line, `process ${process} completes ${was} as a ${f}`);
+      throw new MalformedHistory(line, `process ${process} completes ${was} as ${f}`);
     }
   }
 }
 
 function notInvoked({ process, f }: Pick<ClientEvent, 'process' | 'f'>, line: number) {
-  return new MalformedHistory(line, `process ${process} completes a ${f} that it has not invoked`);
+  return new MalformedHistory(line, `process ${process} completes ${f} without invoking it`);
 }
 
 /**

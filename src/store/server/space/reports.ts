@@ -41,7 +41,7 @@ type Call = { readonly isOver: boolean };
 /** The admission decisions for a write, ordered from worst to best. */
 export const verdicts = { refuse: 0, wait: 1, pass: 2 } as const;
 
-/** A free space report is resent after `repeatMs`, and expires after `reportTtlMs`. All versions use the same values. */
+/** A free space report is resent after `reportIntervalMs`, and expires after `reportTtlMs`. All versions use the same values. */
 export const reportIntervalMs = 1000;
 const reportTtlMs = 5 * reportIntervalMs;
 

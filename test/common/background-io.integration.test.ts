@@ -23,7 +23,7 @@ function isolated(script: string, program = '') {
 }
 
 const needing = (script: string) => ({
-  skip: isolated(script).status !== 0 && 'needs root, ip and loop devices',
+  skip: isolated(script).status !== 0 && 'it needs root, ip and loop devices',
 });
 
 const names = `

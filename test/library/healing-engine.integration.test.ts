@@ -59,7 +59,7 @@ async function words(t: TestContext, rejoinAs?: 'voter') {
   return { site, engine, tables, damageTables };
 }
 
-test('a node heals itself when a scrub finds a corrupt SSTable, and keeps its state machine object', async (t) => {
+test('a node repairs itself when a scrub finds a corrupt SSTable, and keeps its state machine object', async (t) => {
   const { site, engine, tables, damageTables } = await words(t, 'voter');
   await damageTables();
   await site.untilReported('c', /intact again/);
@@ -71,7 +71,7 @@ test('a node heals itself when a scrub finds a corrupt SSTable, and keeps its st
   assert.notDeepEqual(allOf(folder, '.table'), []);
 });
 
-test('a node heals itself when a command reads a corrupt SSTable', async (t) => {
+test('a node repairs itself when a command reads a corrupt SSTable', async (t) => {
   const { site, damageTables } = await words(t, 'voter');
   await damageTables();
   await site.nodeOf('a').submit({ kind: 'command', command: ['first', 'new'] }, longTimeout);

@@ -1,4 +1,4 @@
-/** A node reports corrupt files, and heals itself if `rejoinAs` is set. */
+/** A node reports corrupt files, and repairs itself if `rejoinAs` is set. */
 
 import assert from 'node:assert/strict';
 import { existsSync, readdirSync } from 'node:fs';
@@ -25,7 +25,7 @@ const refusalWith = (message: RegExp) => (error: unknown) => {
   return true;
 };
 
-test('a running leader heals itself from corruption, and its RaftNode keeps its API guarantees', async (t) => {
+test('a running leader repairs itself from corruption, and its RaftNode keeps its API guarantees', async (t) => {
   const site = await sums(t, { ...rejoining, machineVersion: 2 });
   const indices: number[] = [];
   const roles: string[] = [];
@@ -82,7 +82,7 @@ test('a running leader heals itself from corruption, and its RaftNode keeps its 
   const [folder = ''] = site.foldersOf('a');
   assert.match(
     site.eventsOf('a')[0]?.message ?? '',
-    /0000000001\.wal.* is damaged: .*heals itself/,
+    /0000000001\.wal.* is damaged: .*repairs itself/,
   );
   assert.equal(site.eventsOf('a').at(-1)?.where, folder);
   assert.ok(readdirSync(folder).includes('0000000001.wal'));

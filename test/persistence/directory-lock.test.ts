@@ -155,7 +155,7 @@ test('the lock file format stays readable by earlier versions', async (t) => {
 integrationTest(
   'the directory lock excludes processes in different PID namespaces',
   {
-    skip: canUnshare ? false : 'creating namespaces requires root',
+    skip: canUnshare ? false : 'it needs root to create namespaces',
   },
   async (t) => {
     const path = lockFile(t);

@@ -136,7 +136,7 @@ test('after a failed write, the core emits halt and sends no more messages', () 
   const cluster = TestCluster.of(three);
   const leader = cluster.elect('n1');
   leader.instantDisk = false;
-  const pending = leader.propose('a');
+  leader.propose('a');
   leader.outgoing.length = 0;
   leader.effects.length = 0;
   leader.step({ kind: 'storageFailed', reason: 'disk is full' });
@@ -154,10 +154,10 @@ test('after a failed write, the core emits halt and sends no more messages', () 
   );
   assert.deepEqual(leader.effects, []);
   const late = leader.propose('b');
+  // The earlier proposal is not refused, because it may still commit.
   assert.deepEqual(leader.take('refuse'), [
     { kind: 'refuse', requestId: late, refusal: { kind: 'halted', definite: true } },
   ]);
-  assert.ok(pending < late, 'the pending proposal is not refused, because it may commit');
   assert.equal(leader.raft.status().haltReason, 'disk is full');
 });
 

@@ -179,7 +179,7 @@ test('reads at a deposed leader fail instead of returning stale data', () => {
   cluster.run(3 * testSettings.electionTimeoutTicks.max);
   const refused = leader.take('refuse').map((effect) => [effect.requestId, effect.refusal.kind]);
   assert.deepEqual(refused.slice(-1), [[later, 'notLeader']]);
-  assert.ok(requestId < later);
+  assert.equal(refused[0]?.[0], requestId);
 });
 
 test('a pending read is rejected when the leader steps down, and is never served later', () => {

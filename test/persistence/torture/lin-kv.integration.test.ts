@@ -152,7 +152,7 @@ async function mount(options: string): Promise<{ path: string } | { reason: stri
   mkdirSync(path);
   const command = `mount -t tmpfs -o ${options} raftwright-torture ${path}`;
   const { status, stderr } = await run('sh', ['-c', command]);
-  if (status !== 0) return { reason: `mounting a tmpfs requires root: ${stderr.trim()}` };
+  if (status !== 0) return { reason: `it needs root to mount a tmpfs: ${stderr.trim()}` };
   mounted.push(path);
   return { path };
 }

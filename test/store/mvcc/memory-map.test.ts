@@ -57,7 +57,7 @@ test('MemoryMap behaves like a plain map, and its views are unaffected by later 
   }
 });
 
-test('ascending inserts leave the B+ tree nodes of MemoryMap full', () => {
+test('MemoryMap counts and reads ranges after 100,000 ascending inserts', () => {
   const map = new MemoryMap<number>();
   for (let number = 0; number < 100_000; number++) {
     map.set(String(number).padStart(8, '0'), number);

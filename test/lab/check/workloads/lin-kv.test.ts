@@ -30,14 +30,6 @@ test('each lin-kv group of 2n clients has n readers and n writers, whatever the 
   }
 });
 
-test('the readers and the writers of a lin-kv group each cover every node', () => {
-  const nodes = 3;
-  for (let half = 0; half < 4; half++) {
-    const clients = [0, 1, 2].map((offset) => half * nodes + offset);
-    assert.deepEqual([...new Set(clients.map((client) => client % nodes))].length, nodes);
-  }
-});
-
 test('each lin-kv group uses its own key', () => {
   const workload = new LinKvWorkload(3, 12, createRandom(1));
   const keys = Array.from({ length: 12 }, (_, client) => workload.next(client).key);

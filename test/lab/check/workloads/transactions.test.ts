@@ -106,7 +106,7 @@ const bad: readonly (readonly [
   [
     'with fewer operations than the request',
     { txn: [['r', 1, []]] },
-    /has 1 steps, but the request had 2/,
+    /has length 1, but the request had length 2/,
   ],
   [
     'whose key differs from the request',

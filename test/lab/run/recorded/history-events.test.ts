@@ -38,11 +38,11 @@ const wrong: readonly (readonly [lines: readonly string[], pattern: RegExp])[] =
   [['{"process":-1,"type":"ok","f":"add"}'], /line 1: process is -1, not a non-negative integer/],
   [['{"process":0,"type":"begin","f":"add"}'], /line 1: type is "begin", not one of invoke, ok/],
   [['{"process":0,"type":"invoke","f":"cas"}'], /line 1: f is "cas", not one of add, read/],
-  [['{"process":0,"type":"ok","f":"add"}'], /line 1: process 0 completes a add that it has not/],
-  [[invoke, invoke], /line 2: process 0 invokes a add while its add of line 1 is open/],
+  [['{"process":0,"type":"ok","f":"add"}'], /line 1: process 0 completes add without invoking it/],
+  [[invoke, invoke], /line 2: process 0 invokes add while its add of line 1 is open/],
   [
     [invoke, '{"process":0,"type":"ok","f":"read","value":1}'],
-    /line 2: process 0 completes its add of line 1 as a read/,
+    /line 2: process 0 completes its add of line 1 as read/,
   ],
 ];
 

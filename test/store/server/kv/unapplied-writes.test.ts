@@ -51,7 +51,7 @@ class LateMember {
         new Promise((resolve) => {
           if (command === undefined) {
             this.#queries.push(() => resolve({ kind: 'done', result: query(this.machine) }));
-            this.timeOut = () => resolve({ kind: 'unknown', reason: 'timeout' });
+            this.timeOut = () => resolve({ kind: 'unknown', reason: 'timedOut' });
             return;
           }
           this.#commands.push(command);

@@ -52,9 +52,9 @@ test('a member keeps serving if its log output is full or has no reader, or its 
 test('a stalled log reader does not block logging, and later gets the number of lost lines', async () => {
   const logger = new URL('../../../../src/store/server/log/logger.js', import.meta.url);
   const script = `
-    const { logAbove } = await import('${logger}');
+    const { createLog } = await import('${logger}');
     const { openLogOutputs } = await import('${new URL('log-outputs.js', logger)}');
-    const log = logAbove('info', await openLogOutputs({ logOutputs: ['stderr'], logFormat: 'json' }));
+    const log = createLog('info', await openLogOutputs({ logOutputs: ['stderr'], logFormat: 'json' }));
     for (let at = 0; at < 20000; at++) log('info', 'x'.repeat(200));
     console.log('done');
     process.stdin.resume();`;

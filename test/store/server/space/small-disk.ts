@@ -14,7 +14,7 @@ const canMount =
 
 /** The options of a test that needs a small disk. */
 export const needsSmallDisk: { readonly skip: string | false } = {
-  skip: !canMount && 'this user cannot mount a tmpfs under unshare',
+  skip: !canMount && 'it needs root or user namespaces, to mount a tmpfs',
 };
 
 /** Mounts the file system, and then resizes it to each size read from stdin. */

@@ -20,7 +20,7 @@ const inNamespaces = (script: string): string[] => [
 ];
 
 const skip =
-  spawnSync('unshare', inNamespaces(mounting)).status !== 0 && 'this user cannot mount overlayfs';
+  spawnSync('unshare', inNamespaces(mounting)).status !== 0 && 'it needs root, to mount overlayfs';
 
 test('restore refuses to migrate an etcd that is still running in another PID namespace', {
   skip,

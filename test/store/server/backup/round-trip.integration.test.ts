@@ -102,11 +102,11 @@ function randomStore(random: Random): Keyspace {
   const keyspace = keyspaceInMemory();
   keyspace.usesNewFormat = true;
   for (const id of [7n, -7n]) keyspace.leases.grant(id, 60);
-  const keyAt = (): string => ['a', 'b', 'b\0', 'c', 'c\0\xff'][nextInteger(random, 0, 4)] ?? '';
+  const keyAt = (): string => ['a', 'b', 'b\0', 'c', 'c\0\xff'][nextInteger(random, 0, 5)] ?? '';
   for (let step = 0; step < 80; step++) {
     const [key, rangeEnd] = [keyAt(), nextInteger(random, 0, 2) === 0 ? '' : '\0'];
     const value = `${step}`.repeat(nextInteger(random, 0, 3) === 0 ? 2000 : 1);
-    const pair = { ...putOf(key, value), lease: [0n, 7n, -7n][nextInteger(random, 0, 2)] ?? 0n };
+    const pair = { ...putOf(key, value), lease: [0n, 7n, -7n][nextInteger(random, 0, 3)] ?? 0n };
     const put = operationOf({ requestPut: pair });
     const deletion = { key, rangeEnd, prevKv: false };
     const chosen = nextInteger(random, 0, 5);
@@ -181,7 +181,7 @@ test('a restore can load only the latest revision, without history', async () =>
 
 test('the external sort returns all strings in order on every read, and leaves no temporary file', async () => {
   const random = createRandom(1);
-  const character = (): string => '\0\x01a\x80\xff'[nextInteger(random, 0, 4)] ?? '';
+  const character = (): string => '\0\x01a\x80\xff'[nextInteger(random, 0, 5)] ?? '';
   const texts = Array.from({ length: 5000 }, (_, at) =>
     Array.from({ length: at % 1000 === 0 ? 70_000 : at % 9 }, character).join(''),
   );

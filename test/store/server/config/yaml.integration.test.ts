@@ -32,7 +32,7 @@ function theirs(text: string): unknown {
 }
 
 const pick = <Item>(random: Random, items: readonly Item[]): Item =>
-  items[nextInteger(random, 0, items.length - 1)] as Item;
+  items[nextInteger(random, 0, items.length)] as Item;
 
 const pieces = [
   ...['n1', 'http://10.0.0.1:2380', 'a=b', 'é', '0', 'true', ' ', ' ', '  ', '\n', '\n\n', '\t'],

@@ -30,7 +30,7 @@ export class RandomJson {
   }
 
   below(count: number): number {
-    return nextInteger(this.#random, 0, count - 1);
+    return nextInteger(this.#random, 0, count);
   }
 
   pick<T>(items: readonly T[]): T {

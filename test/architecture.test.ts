@@ -42,7 +42,7 @@ interface Rule {
 }
 
 /** What each folder of the product may import, apart from itself. */
-const product: { readonly [folder: string]: Rule } = {
+const productRules: { readonly [folder: string]: Rule } = {
   raft: { values: [] },
   machine: { values: ['common'] },
   common: { values: ['node:'] },
@@ -140,7 +140,7 @@ const product: { readonly [folder: string]: Rule } = {
 };
 
 /** The allowed imports of restricted lab folders. Other lab folders may import anything except CLI code. */
-const laboratory: { readonly [folder: string]: Rule } = {
+const labRules: { readonly [folder: string]: Rule } = {
   'lab/check/checker': { values: ['common', 'lab/model'] },
   'lab/check/specification': { values: [] },
   'lab/show/pages': {
@@ -152,7 +152,7 @@ const laboratory: { readonly [folder: string]: Rule } = {
 const isCommand = (folder: string): boolean => folder === 'cli' || folder === 'lab/cli';
 
 function mayImport(from: string, to: string, isTypeOnly: boolean): boolean {
-  const rule = product[from] ?? laboratory[from];
+  const rule = productRules[from] ?? labRules[from];
   if (from === to || from === '') return true;
   if (rule === undefined) return from === 'lab/cli' || (from.startsWith('lab') && !isCommand(to));
   return rule.values.includes(to) || (isTypeOnly && (rule.types ?? []).includes(to));
@@ -240,8 +240,8 @@ test('server modules in the same layer have no import cycles', () => {
 
 test('the member layer does not import the state module, so writes must pass through the state machine', () => {
   for (const { from, to, own, other } of betweenModules) {
-    const isOfMember = layerOf(own) === layerOf('member');
-    assert.ok(!isOfMember || other !== 'state', `src/${from} must not import ${to}`);
+    const isMemberLayer = layerOf(own) === layerOf('member');
+    assert.ok(!isMemberLayer || other !== 'state', `src/${from} must not import ${to}`);
   }
 });
 
@@ -254,9 +254,9 @@ const withinLab = imports.filter(
 
 test('no lab folder imports from a higher layer', () => {
   assert.deepEqual(readdirSync(repositoryFile('src/lab')).sort(), labLayers.toSorted());
-  const heightOf = (file: string): number => labLayers.indexOf(file.split('/')[1] ?? '');
+  const labLayerOf = (file: string): number => labLayers.indexOf(file.split('/')[1] ?? '');
   for (const { from, to } of withinLab)
-    assert.ok(heightOf(to) <= heightOf(from), `src/${from} must not import ${to}`);
+    assert.ok(labLayerOf(to) <= labLayerOf(from), `src/${from} must not import ${to}`);
 });
 
 test('lab folders in the same layer have no import cycles', () => {

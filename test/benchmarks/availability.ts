@@ -7,7 +7,7 @@ import { type FaultKind, faultKinds } from '../../src/lab/model/faults/nemesis.t
 import type { Latency } from '../../src/lab/model/network/latency.ts';
 import type { HarnessResult } from '../../src/lab/run/harness/harness-options.ts';
 import { repositoryFile } from '../support/process.ts';
-import { type Benchmark, excerpt, formatNumber } from './benchmark.ts';
+import { type Benchmark, formatNumber, summaryTable } from './benchmark.ts';
 import { runOnce } from './harness-run.ts';
 
 interface Preset {
@@ -51,7 +51,13 @@ function preset(
 }
 
 /** The columns of the summary table. The others appear only in the progress output. */
-const shown = ['nodes', 'faults', 'answerable requests', 'share answered', 'longest outage'];
+const summaryColumns = [
+  'nodes',
+  'faults',
+  'answerable requests',
+  'share answered',
+  'longest outage',
+];
 
 export const availability: Benchmark = {
   name: 'availability',
@@ -85,7 +91,7 @@ operations per second, and an exponential latency of 20 ms. The benchmark fails 
 A request is [answerable if an ideal protocol could serve it](testing/harness.md#servable-requests). That allows no
 time for elections, so the share depends on the random fault schedule.
 
-${excerpt([head, ...rows], shown, print)}`;
+${summaryTable([head, ...rows], summaryColumns, print)}`;
   },
 };
 
@@ -116,12 +122,12 @@ function assertValidRun(
   { verdict, reasons, bound }: HarnessResult,
 ) {
   const { answered } = bound.unattainable;
-  const wrong = verdict === 'invalid' ? [...reasons] : [];
+  const problems = verdict === 'invalid' ? [...reasons] : [];
   if (answered > 0)
-    wrong.push(
+    problems.push(
       `${answered} requests succeeded although no correct protocol could have served them`,
     );
-  if (wrong.length > 0) throw new Error(`${name}, seed ${seed}: ${wrong.join('\n')}`);
+  if (problems.length > 0) throw new Error(`${name}, seed ${seed}: ${problems.join('\n')}`);
 }
 
 /** Formats the result of a run, and the servable requests that failed. */

@@ -22,9 +22,9 @@ export interface Benchmark {
  *
  * @throws Error if the child exits without sending one
  */
-export function firstMessageOf<Answer>(child: ChildProcess, what: string): Promise<Answer> {
+export function firstMessageOf<Message>(child: ChildProcess, what: string): Promise<Message> {
   return new Promise((resolve, reject) => {
-    child.on('message', (answer) => resolve(answer as Answer));
+    child.on('message', (message) => resolve(message as Message));
     child.on('error', reject);
     child.on('close', (status) => reject(new Error(`${what} exited with status ${status}`)));
   });
@@ -51,7 +51,7 @@ export function table(rows: readonly (readonly (string | number)[])[]): string {
  *
  * @throws Error when the first row lacks one of the titles
  */
-export function excerpt(
+export function summaryTable(
   rows: readonly (readonly (string | number)[])[],
   titles: readonly string[],
   print: (line: string) => void,

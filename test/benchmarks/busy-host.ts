@@ -36,21 +36,21 @@ const hosts: { readonly [name: string]: () => void } = {
   },
 };
 
-async function host([place, work = '', ...flags]: readonly string[]): Promise<void> {
+async function host([placement, workload = '', ...flags]: readonly string[]): Promise<void> {
   const onLog = (line: string): void => {
     if (line.includes('elected leader')) process.send?.('elected');
   };
   const member =
-    place === 'thread'
+    placement === 'thread'
       ? new MemberThread({ flags, embedding: null, cutFrom: [], onLog })
       : await serve(parseMemberFlags(flags, {}), (_, msg) => onLog(msg));
   await member.ready;
   process.send?.('ready');
   await once(process, 'message');
-  hosts[work]?.();
+  hosts[workload]?.();
 }
 
-async function measure(place: string, work: string, poolSize: number, seconds: number) {
+async function measure(placement: string, workload: string, poolSize: number, seconds: number) {
   const directory = mkdtempSync(join(tmpdir(), 'raftwright-busy-'));
   const ports = await freePorts(6);
   const members = localMembers({
@@ -62,7 +62,7 @@ async function measure(place: string, work: string, poolSize: number, seconds: n
   });
   const env = { ...process.env, UV_THREADPOOL_SIZE: `${poolSize}` };
   const children = members.map(({ flags }) =>
-    fork(fileURLToPath(import.meta.url), ['host', place, work, ...flags], { env }),
+    fork(fileURLToPath(import.meta.url), ['host', placement, workload, ...flags], { env }),
   );
   await Promise.all(
     children.map(
@@ -85,7 +85,7 @@ async function measure(place: string, work: string, poolSize: number, seconds: n
   rmSync(directory, { recursive: true });
   const longestMs = Math.round(waitsMs.reduce((a, b) => Math.max(a, b)));
   const rate = Math.round(waitsMs.length / seconds);
-  return { host: work, member: place, poolSize, elections, 'puts/s': rate, longestMs };
+  return { host: workload, member: placement, poolSize, elections, 'puts/s': rate, longestMs };
 }
 
 const [first = '20', ...rest] = process.argv.slice(2);
@@ -93,7 +93,7 @@ if (first === 'host') await host(rest);
 else {
   const [idle = '', blocks = '', hashes = ''] = Object.keys(hosts);
   const rows = [];
-  for (const [place, work, poolSize] of [
+  for (const [placement, workload, poolSize] of [
     ['event loop', idle, 4],
     ['thread', idle, 4],
     ['event loop', blocks, 4],
@@ -101,7 +101,7 @@ else {
     ['thread', hashes, 4],
     ['thread', hashes, 32],
   ] as const) {
-    rows.push(await measure(place, work, poolSize, Number(first)));
+    rows.push(await measure(placement, workload, poolSize, Number(first)));
   }
   console.table(rows);
 }

@@ -1,19 +1,19 @@
 /** Checks histories of one class in a separate process, to measure its memory. */
 
 import { checkHistory, readJsonlHistory, type Verdict } from '../../src/lab/check/checker/index.ts';
-import { plainSearch } from '../lab/check/checker/plain-search.ts';
-import { type Simulated, simulatedHistory } from '../lab/check/checker/simulated.ts';
+import { wingGongSearch } from '../lab/check/checker/plain-search.ts';
+import { type SimulatedHistoryOptions, simulatedHistory } from '../lab/check/checker/simulated.ts';
 
 export interface Task {
   readonly by: 'checker' | 'plain search';
-  readonly histories: Omit<Simulated, 'seed'>;
+  readonly histories: Omit<SimulatedHistoryOptions, 'seed'>;
   /** The number of histories to check. Seeds that yield no history are skipped. */
   readonly count: number;
   /** The plain search's timeout per history. */
   readonly limitMs: number;
 }
 
-export interface Checked {
+export interface HistoryResult {
   readonly verdict: Verdict;
   /** The CPU time of the check, including garbage collector threads. */
   readonly checkMs: number;
@@ -21,29 +21,29 @@ export interface Checked {
   readonly readMs: number;
 }
 
-export interface Answer {
-  readonly checked: readonly Checked[];
+export interface TaskResult {
+  readonly checked: readonly HistoryResult[];
   /** The peak resident memory of the process. */
   readonly residentMiB: number;
 }
 
 process.once('message', (task: Task) => {
-  const checked: Checked[] = [];
+  const checked: HistoryResult[] = [];
   for (let seed = 1; checked.length < task.count; seed += 1) {
     const lines = simulatedHistory({ ...task.histories, seed });
     if (lines !== undefined) checked.push(check(lines, task));
   }
-  const answer: Answer = { checked, residentMiB: residentMiB() };
-  process.send?.(answer, () => process.disconnect());
+  const result: TaskResult = { checked, residentMiB: residentMiB() };
+  process.send?.(result, () => process.disconnect());
 });
 
-function check(lines: readonly string[], { by, limitMs }: Task): Checked {
+function check(lines: readonly string[], { by, limitMs }: Task): HistoryResult {
   const [history, readMs] = timed(() => readJsonlHistory(lines));
   const [verdict, checkMs] = timed((): Verdict => {
     if (by === 'checker') return checkHistory(history).verdict;
     const endMs = performance.now() + limitMs;
     const found = history.keys.map((it) =>
-      plainSearch(it.operations, () => performance.now() > endMs),
+      wingGongSearch(it.operations, () => performance.now() > endMs),
     );
     if (found.includes(false)) return 'invalid';
     return found.includes(undefined) ? 'unknown' : 'valid';

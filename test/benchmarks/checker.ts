@@ -11,34 +11,34 @@
 import { fork } from 'node:child_process';
 import { fileURLToPath } from 'node:url';
 import type { Verdict } from '../../src/lab/check/checker/index.ts';
-import type { Simulated } from '../lab/check/checker/simulated.ts';
-import { type Benchmark, excerpt, firstMessageOf, formatNumber, median } from './benchmark.ts';
-import type { Answer, Checked, Task } from './checker-child.ts';
+import type { SimulatedHistoryOptions } from '../lab/check/checker/simulated.ts';
+import { type Benchmark, firstMessageOf, formatNumber, median, summaryTable } from './benchmark.ts';
+import type { HistoryResult, Task, TaskResult } from './checker-child.ts';
 
 /** Histories of the same kind, one for each seed. */
-interface Class {
+interface HistoryClass {
   readonly name: string;
-  readonly histories: Omit<Simulated, 'seed'>;
+  readonly histories: Omit<SimulatedHistoryOptions, 'seed'>;
   /** The correct verdict, if it is known. A result of `unknown` is always accepted. */
-  readonly truth?: Verdict;
+  readonly expectedVerdict?: Verdict;
 }
 
 const count = 8;
-const peerCount = 2;
-const peerLimitMs = 500;
+const baselineCount = 2;
+const baselineLimitMs = 500;
 const unique = { values: 'unique' } as const;
 const few = { values: 5 } as const;
 const casOnly = { ...few, reads: 0, cas: 0.99 };
 const mostlyCas = { ...few, reads: 0.3, cas: 0.68 };
 const mostlyReads = { values: 20, reads: 0.9, cas: 0.05 } as const;
 
-const long: readonly Class[] = [
+const longHistories: readonly HistoryClass[] = [
   validClass('200 keys, 200 clients', { operations: 100_000, clients: 200, keys: 200, ...few }),
   validClass('one key, 5 clients', { operations: 100_000, clients: 5, ...few }),
   validClass('one key, 5 clients, unique values', { operations: 100_000, clients: 5, ...unique }),
 ];
 
-const highlyConcurrent: readonly Class[] = [30, 100].flatMap((clients) => {
+const highlyConcurrent: readonly HistoryClass[] = [30, 100].flatMap((clients) => {
   const all = { operations: 2000, clients };
   return [
     validClass(`${clients} clients`, { ...all, ...few }),
@@ -67,7 +67,7 @@ const highlyConcurrent: readonly Class[] = [30, 100].flatMap((clients) => {
   ];
 });
 
-const indefinite: readonly Class[] = [30, 100].flatMap((clients) => {
+const indefinite: readonly HistoryClass[] = [30, 100].flatMap((clients) => {
   const all = { operations: 1000, clients, info: 0.05 };
   return [
     validClass(`${clients} clients`, { ...all, ...few }),
@@ -92,7 +92,7 @@ export const checker: Benchmark = {
   async measure(print) {
     const rows: (readonly string[])[] = [columns];
     for (const [operations, classes, runs] of [
-      ['100,000', long, 3],
+      ['100,000', longHistories, 3],
       ['2,000', highlyConcurrent, count],
       ['1,000, 5 % of them info', indefinite, count],
     ] as const) {
@@ -102,7 +102,7 @@ export const checker: Benchmark = {
         if (shownClasses.includes(one.name)) rows.push(row);
       }
     }
-    return [head, excerpt(rows, shownColumns, print), tail].join('\n\n');
+    return [head, summaryTable(rows, shownColumns, print), tail].join('\n\n');
   },
 };
 
@@ -111,7 +111,7 @@ otherwise. With *unique values*, each value is written once. *Cas only* means 99
 them replace the same value.
 
 Each row has ${count} histories; the first two rows have 3. Times are CPU time. The baseline is Wing and Gong's search
-with memoization, which gets ${formatNumber(peerLimitMs / 1000, 1)} s for each of the first ${peerCount} histories.`;
+with memoization, which gets ${formatNumber(baselineLimitMs / 1000, 1)} s for each of the first ${baselineCount} histories.`;
 
 const tail = `The checker returns \`unknown\` after 4,000,000 configurations. *Cas only* is the hardest class, because all
 successful operations must form one path through five states, and some twenty are concurrent.`;
@@ -145,56 +145,70 @@ const shownColumns = [
 ];
 
 /** @throws Error when a verdict is known to be wrong */
-async function rowOf({ name, histories, truth }: Class, runs: number): Promise<readonly string[]> {
-  const limitMs = peerLimitMs;
-  const mine = await answerTo({ by: 'checker', histories, count: runs, limitMs });
-  const peers = Math.min(runs, peerCount);
-  const peer = await answerTo({ by: 'plain search', histories, count: peers, limitMs });
-  for (const [at, { verdict }] of mine.checked.entries()) {
-    const other = peer.checked[at]?.verdict ?? 'unknown';
-    for (const known of [truth ?? 'unknown', other]) {
+async function rowOf(
+  { name, histories, expectedVerdict }: HistoryClass,
+  runs: number,
+): Promise<readonly string[]> {
+  const limitMs = baselineLimitMs;
+  const result = await runInChild({ by: 'checker', histories, count: runs, limitMs });
+  const baselineRuns = Math.min(runs, baselineCount);
+  const baseline = await runInChild({
+    by: 'plain search',
+    histories,
+    count: baselineRuns,
+    limitMs,
+  });
+  for (const [at, { verdict }] of result.checked.entries()) {
+    const other = baseline.checked[at]?.verdict ?? 'unknown';
+    for (const known of [expectedVerdict ?? 'unknown', other]) {
       if (verdict === 'unknown' || known === 'unknown' || known === verdict) continue;
       throw new Error(`${name}, history ${at + 1}: expected ${known}, got ${verdict}`);
     }
   }
-  const verdicts = (['valid', 'invalid', 'unknown'] as const).map((it) => times(mine.checked, it));
-  const decided = peers - times(peer.checked, 'unknown');
-  const seconds = mine.checked.map(({ checkMs }) => checkMs / 1000);
+  const verdicts = (['valid', 'invalid', 'unknown'] as const).map((it) =>
+    countVerdicts(result.checked, it),
+  );
+  const decided = baselineRuns - countVerdicts(baseline.checked, 'unknown');
+  const seconds = result.checked.map(({ checkMs }) => checkMs / 1000);
   return [
     name,
     verdicts.join(', '),
     formatNumber(median(seconds), 2),
     formatNumber(Math.max(...seconds), 2),
-    formatNumber(median(mine.checked.map(({ readMs }) => readMs / 1000)), 2),
-    formatNumber(mine.residentMiB),
-    `${decided} of ${peers}`,
+    formatNumber(median(result.checked.map(({ readMs }) => readMs / 1000)), 2),
+    formatNumber(result.residentMiB),
+    `${decided} of ${baselineRuns}`,
   ];
 }
 
-function times(checked: readonly Checked[], verdict: Verdict): number {
+function countVerdicts(checked: readonly HistoryResult[], verdict: Verdict): number {
   return checked.filter((it) => it.verdict === verdict).length;
 }
 
-function answerTo(task: Task): Promise<Answer> {
+function runInChild(task: Task): Promise<TaskResult> {
   const child = fork(fileURLToPath(new URL('checker-child.js', import.meta.url)));
   child.send(task);
   return firstMessageOf(child, task.by);
 }
 
-function validClass(name: string, histories: Class['histories']): Class {
-  return { name, histories, truth: 'valid' };
+function validClass(name: string, histories: HistoryClass['histories']): HistoryClass {
+  return { name, histories, expectedVerdict: 'valid' };
 }
 
 /** Histories with unique values and an injected anomaly, which are never linearizable. */
 function anomalousClass(
   name: string,
-  histories: Class['histories'],
-  anomaly: Simulated['anomaly'],
-): Class {
-  return { name, histories: { ...histories, ...(anomaly && { anomaly }) }, truth: 'invalid' };
+  histories: HistoryClass['histories'],
+  anomaly: SimulatedHistoryOptions['anomaly'],
+): HistoryClass {
+  return {
+    name,
+    histories: { ...histories, ...(anomaly && { anomaly }) },
+    expectedVerdict: 'invalid',
+  };
 }
 
 /** Histories with an injected anomaly that may still be linearizable. */
-function uncertainClass(name: string, histories: Class['histories']): Class {
+function uncertainClass(name: string, histories: HistoryClass['histories']): HistoryClass {
   return { name, histories };
 }

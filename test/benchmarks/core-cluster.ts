@@ -18,7 +18,7 @@ export interface CoreCluster {
 
 interface Node {
   readonly core: Raft<Command>;
-  isDue: boolean;
+  needsDrain: boolean;
   applied: number;
 }
 
@@ -32,7 +32,7 @@ export function createCoreCluster(): CoreCluster {
   const ids = ['n1', 'n2', 'n3'].map(asNodeId);
   const nodes: Node[] = ids.map((id, seed) => ({
     core: Raft.create({ id, membership: membershipOf(ids), seed }),
-    isDue: false,
+    needsDrain: false,
     applied: 0,
   }));
   const [leader, second, third] = nodes;
@@ -44,7 +44,7 @@ export function createCoreCluster(): CoreCluster {
 
   const step = (node: Node, input: Parameters<Raft<Command>['step']>[0]): void => {
     node.core.step(input);
-    node.isDue = true;
+    node.needsDrain = true;
   };
 
   const execute = (node: Node, effect: Effect<Command>): void => {
@@ -71,8 +71,8 @@ export function createCoreCluster(): CoreCluster {
   };
 
   const drain = (node: Node): void => {
-    if (!node.isDue) return;
-    node.isDue = false;
+    if (!node.needsDrain) return;
+    node.needsDrain = false;
     for (const effect of node.core.drain()) execute(node, effect);
   };
 
@@ -94,7 +94,7 @@ export function createCoreCluster(): CoreCluster {
   driveUntil(1);
   return {
     replicate: (window) => {
-      const wanted = leader.applied + window;
+      const targetApplied = leader.applied + window;
       for (let i = 0; i < window; i++) {
         const command = commands[requests % commands.length] as Command;
         const requestId = asRequestId(requests++);
@@ -103,9 +103,10 @@ export function createCoreCluster(): CoreCluster {
           for (const node of nodes) step(node, { kind: 'tick' });
         }
       }
-      leader.isDue = true;
-      driveUntil(wanted);
-      if (leader.applied > wanted) throw new Error('more entries were applied than proposed');
+      leader.needsDrain = true;
+      driveUntil(targetApplied);
+      if (leader.applied > targetApplied)
+        throw new Error('more entries were applied than proposed');
     },
   };
 }

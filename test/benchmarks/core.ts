@@ -2,7 +2,7 @@
 
 import { fork } from 'node:child_process';
 import { fileURLToPath } from 'node:url';
-import { type Benchmark, excerpt, firstMessageOf, formatNumber, median } from './benchmark.ts';
+import { type Benchmark, firstMessageOf, formatNumber, median, summaryTable } from './benchmark.ts';
 import type { Allocations, Rate } from './core-child.ts';
 
 /** Window sizes: the number of commands proposed before the leader's effects are drained. */
@@ -11,14 +11,14 @@ const windows: readonly number[] = [1, 64, 1024];
 const rounds = 3;
 
 /** The columns of the summary table. The others appear only in the progress output. */
-const shown = ['window', 'commands per second', 'baseline', 'allocations'];
+const summaryColumns = ['window', 'commands per second', 'baseline', 'allocations'];
 
 const text = `Three cores in one process replicate commands of eight bytes, without disks or encoding, and check their invariants
 as in production. A *window* is the number of commands proposed at once. The baseline only appends the same entries
 to three arrays. Rates are per second of CPU time, and medians of ${rounds}. Allocations are those of one command on
 all nodes.`;
 
-function run<Figures>(what: string, window: number): Promise<Figures> {
+function run<Result>(what: string, window: number): Promise<Result> {
   const file = fileURLToPath(new URL('./core-child.js', import.meta.url));
   return firstMessageOf(fork(file, [what, String(window)]), what);
 }
@@ -37,14 +37,14 @@ async function rowOf(window: number, print: (line: string) => void): Promise<str
   const { objects, bytes } = await run<Allocations>('allocations', window);
   const core = median(cores.map((rate) => rate.perCpuSecond));
   const baseline = median(baselines.map((rate) => rate.perCpuSecond));
-  const byTheClock = median(cores.map((rate) => rate.perSecond));
+  const wallClockRate = median(cores.map((rate) => rate.perSecond));
   print(
-    `window ${window}: ${formatNumber(core)} commands per second, ${formatNumber(byTheClock)} by the clock`,
+    `window ${window}: ${formatNumber(core)} commands per second, ${formatNumber(wallClockRate)} by the clock`,
   );
   return [
     formatNumber(window),
     formatNumber(core),
-    formatNumber(byTheClock),
+    formatNumber(wallClockRate),
     formatNumber(baseline),
     formatNumber(core / baseline, 2),
     formatNumber(objects, 1),
@@ -65,7 +65,7 @@ async function measure(print: (line: string) => void): Promise<string> {
     ],
   ];
   for (const window of windows) rows.push(await rowOf(window, print));
-  return `${text}\n\n${excerpt(rows, shown, print)}`;
+  return `${text}\n\n${summaryTable(rows, summaryColumns, print)}`;
 }
 
 export const core: Benchmark = { name: 'core', title: 'The core alone', measure };

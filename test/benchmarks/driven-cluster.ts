@@ -138,16 +138,16 @@ export class DrivenCluster {
     const { ok, fail, info } = load.counts;
     const operations = ok + fail + info;
     const harnessMs = after.harnessMs - before.harnessMs;
-    const tookMs = after.nowMs - before.nowMs;
+    const elapsedMs = after.nowMs - before.nowMs;
     return {
-      operationsPerSecond: (1000 * (operations - latencies.unanswered)) / tookMs,
+      operationsPerSecond: (1000 * (operations - latencies.unanswered)) / elapsedMs,
       latenciesMs: latencies.sorted,
       unanswered: latencies.unanswered,
       nodeCpuUs: after.nodesMs.map(
         (ms, at) => (1000 * (ms - (before.nodesMs[at] ?? 0))) / operations,
       ),
       harnessCpuUs: (1000 * harnessMs) / operations,
-      harnessShare: harnessMs / tookMs,
+      harnessShare: harnessMs / elapsedMs,
       messagesPerOperation: (after.messages - before.messages) / operations,
     };
   }
@@ -194,8 +194,8 @@ class Latencies implements Recorder<Operation, Completion> {
       recorder.complete(timeMs, client, operation, completion);
     }
     // A failed precondition is a definite result. A timeout or a rejection is not.
-    const isAnswer = completion.type === 'ok' || codeOf(completion) >= 20;
-    if (isAnswer) this.#tookMs.push(timeMs - (this.#startMs.get(client) ?? timeMs));
+    const isDefinite = completion.type === 'ok' || codeOf(completion) >= 20;
+    if (isDefinite) this.#tookMs.push(timeMs - (this.#startMs.get(client) ?? timeMs));
     else this.unanswered++;
   }
 }

@@ -36,7 +36,7 @@ const cachedReads = 500_000;
 const coldReads = 100_000;
 
 /** The common interface of both engines. */
-interface Subject {
+interface EngineUnderTest {
   write(changes: readonly Change[], index: number): Promise<void> | null;
   /** Reads a key that is in the cache. */
   getCached(key: Uint8Array): unknown;
@@ -60,7 +60,7 @@ function keyOf(number: number): Buffer {
   return key;
 }
 
-function counted(disk: Disk): Disk {
+function withWriteCounting(disk: Disk): Disk {
   const open: Disk['open'] = async (name) => {
     const file = await disk.open(name);
     return {
@@ -76,9 +76,9 @@ function counted(disk: Disk): Disk {
   return { ...disk, open };
 }
 
-async function openOwn(): Promise<Subject> {
+async function openRaftwrightEngine(): Promise<EngineUnderTest> {
   const options = { cacheBytes, memtableBytes: memtableMebibytes * 2 ** 20 };
-  const engine = await Engine.open(counted(nodeDisk(directory)), options);
+  const engine = await Engine.open(withWriteCounting(nodeDisk(directory)), options);
   const metadata = new Uint8Array(0);
   return {
     write(changes, index) {
@@ -104,7 +104,7 @@ interface NativeEngine {
   close(): Promise<void>;
 }
 
-async function openNative(): Promise<Subject> {
+async function openNative(): Promise<EngineUnderTest> {
   const path = repositoryFile('test/benchmarks/native-engine/package.json');
   const { ClassicLevel } = createRequire(path)('classic-level') as {
     ClassicLevel: new (directory: string, options: object) => NativeEngine;
@@ -158,14 +158,14 @@ const cpuMicros = (): number => {
   return user + system;
 };
 
-async function write(subject: Subject): Promise<void> {
+async function write(subject: EngineUnderTest): Promise<void> {
   const value = Buffer.alloc(valueBytes, 'value ');
   for (let first = 0; first < count; first += batchKeys) {
     const changes: Change[] = [];
     for (let number = first; number < first + batchKeys; number++) {
-      const own = Buffer.from(value);
-      own.writeUInt32BE(number);
-      changes.push([keyOf(number), own]);
+      const valueCopy = Buffer.from(value);
+      valueCopy.writeUInt32BE(number);
+      changes.push([keyOf(number), valueCopy]);
     }
     await subject.write(changes, 1 + first / batchKeys);
     // Yield to the event loop between batches, as a server does between requests.
@@ -174,7 +174,7 @@ async function write(subject: Subject): Promise<void> {
 }
 
 /** Reads random keys among the first `keyCount`, and returns the mean microseconds per read. */
-async function read(get: Subject['get'], reads: number, keyCount: number): Promise<number> {
+async function read(get: EngineUnderTest['get'], reads: number, keyCount: number): Promise<number> {
   const random = createRandom(1);
   const startMs = performance.now();
   for (let read = 0; read < reads; read++) {
@@ -185,7 +185,7 @@ async function read(get: Subject['get'], reads: number, keyCount: number): Promi
   return (1000 * (performance.now() - startMs)) / reads;
 }
 
-async function measure(subject: Subject): Promise<EngineResults> {
+async function measure(subject: EngineUnderTest): Promise<EngineResults> {
   const startMicros = cpuMicros();
   const startMs = performance.now();
   const endPauses = watchPauses();
@@ -222,7 +222,7 @@ async function measure(subject: Subject): Promise<EngineResults> {
 /** The time to open an engine in a new process and to read a key, in milliseconds. */
 async function restart(): Promise<number> {
   const startMs = performance.now();
-  const subject = await openOwn();
+  const subject = await openRaftwrightEngine();
   await subject.get(keyOf(count - 1));
   const readyMs = performance.now() - startMs;
   await subject.close();
@@ -230,5 +230,5 @@ async function restart(): Promise<number> {
 }
 
 if (kind === 'open') process.send?.(await restart());
-else process.send?.(await measure(await (kind === 'own' ? openOwn() : openNative())));
+else process.send?.(await measure(await (kind === 'own' ? openRaftwrightEngine() : openNative())));
 process.disconnect?.();

@@ -16,12 +16,12 @@ const keys = Number(process.env['KEYS'] ?? 2_000_000);
 const entryBytes = 100;
 const cacheMebibytes = 64;
 
-function inChild<Answer>(kind: string, directory: string, count: number): Promise<Answer> {
+function runInChild<Result>(kind: string, directory: string, count: number): Promise<Result> {
   const path = fileURLToPath(new URL('engine-child.js', import.meta.url));
   // The cache scales with the number of keys, to keep the hit rate constant.
   const cache = (cacheMebibytes * count) / keys;
   const args = [kind, directory, String(count), String(cache)];
-  return firstMessageOf<Answer>(fork(path, args), `the ${kind} engine`);
+  return firstMessageOf<Result>(fork(path, args), `the ${kind} engine`);
 }
 
 function installNative(): void {
@@ -64,10 +64,10 @@ async function bareFile(path: string): Promise<BaselineResults> {
 const ratio = (one: number, other: number): string => formatNumber(one / other, 2);
 
 /** Reads from the cache are synchronous in both engines. */
-function comparison(own: EngineResults, native: EngineResults): string {
+function comparison(raftwright: EngineResults, native: EngineResults): string {
   const row = (title: string, show: (results: EngineResults) => string): string[] => [
     title,
-    show(own),
+    show(raftwright),
     show(native),
   ];
   return table([
@@ -87,7 +87,7 @@ export const engine: Benchmark = {
     installNative();
     const directory = mkdtempSync(join(tmpdir(), 'raftwright-engine-'));
     const run = async (kind: string, count: number): Promise<EngineResults> => {
-      const results = await inChild<EngineResults>(
+      const results = await runInChild<EngineResults>(
         kind,
         join(directory, `${kind}-${count}`),
         count,
@@ -96,22 +96,22 @@ export const engine: Benchmark = {
       return results;
     };
     try {
-      const few = await run('own', keys / 10);
-      const own = await run('own', keys);
-      const readyMs = await inChild<number>('open', join(directory, `own-${keys}`), keys);
+      const small = await run('own', keys / 10);
+      const raftwright = await run('own', keys);
+      const readyMs = await runInChild<number>('open', join(directory, `own-${keys}`), keys);
       rmSync(join(directory, `own-${keys}`), { recursive: true });
       const native = await run('native', keys);
       const bare = await bareFile(join(directory, 'bare'));
-      const cachedGrowth = ratio(own.cachedReadMicros, few.cachedReadMicros);
-      const coldGrowth = ratio(own.coldReadCpuMicros, few.coldReadCpuMicros);
+      const cachedGrowth = ratio(raftwright.cachedReadMicros, small.cachedReadMicros);
+      const coldGrowth = ratio(raftwright.coldReadCpuMicros, small.coldReadCpuMicros);
       return `${formatNumber(keys)} keys of 16 bytes with values of 84 bytes are written in random order, 100 at a time. Both engines have a
 cache of 64 MiB and memtables of 16 MiB, and do not compress. LevelDB (\`classic-level\`) also writes a log, without
 sync; this engine relies on Raft's. Most reads from a file hit the page cache.
 
-${comparison(own, native)}
+${comparison(raftwright, native)}
 
-For each byte of data, the engine writes ${formatNumber(own.writeAmplification, 1)} bytes to the disk, and keeps ${formatNumber(own.spaceAmplification, 2)}. It blocks the event loop for at
-most ${formatNumber(own.pauseMs, 1)} ms of CPU time. A new process opens it and reads a key in ${formatNumber(readyMs)} ms. When keys and cache grow tenfold
+For each byte of data, the engine writes ${formatNumber(raftwright.writeAmplification, 1)} bytes to the disk, and keeps ${formatNumber(raftwright.spaceAmplification, 2)}. It blocks the event loop for at
+most ${formatNumber(raftwright.pauseMs, 1)} ms of CPU time. A new process opens it and reads a key in ${formatNumber(readyMs)} ms. When keys and cache grow tenfold
 to this size, a read from the cache takes ${cachedGrowth} times the CPU time, and a read from a file ${coldGrowth} times.
 
 The baseline is a bare file, written in order at ${formatNumber(bare.writesPerSecond)} such entries per second. A random read of it through the

@@ -4,10 +4,10 @@
 
 import type { Latency } from '../../src/lab/model/network/latency.ts';
 import { type Answer, LiveCluster } from '../maelstrom/live-cluster.ts';
-import { type Benchmark, excerpt, formatNumber, median } from './benchmark.ts';
+import { type Benchmark, formatNumber, median, summaryTable } from './benchmark.ts';
 
 const losses = ['killed', 'cut off'] as const;
-type Loss = (typeof losses)[number];
+type LeaderFailure = (typeof losses)[number];
 
 const head = [
   'nodes',
@@ -23,7 +23,7 @@ const head = [
 ];
 
 /** The columns of the summary table. The others appear only in the progress output. */
-const shown = [
+const summaryColumns = [
   'nodes',
   'latency',
   'leader',
@@ -35,7 +35,7 @@ const shown = [
 interface Series {
   readonly nodeCount: number;
   readonly latency: Latency;
-  readonly losses: readonly Loss[];
+  readonly losses: readonly LeaderFailure[];
 }
 
 const constant = (meanMs: number): Latency => ({ meanMs, distribution: 'constant' });
@@ -54,7 +54,7 @@ const slow: readonly Series[] = [
 ].map((latency) => ({ nodeCount: 3, latency, losses }));
 
 /** The number of leader failures per series. */
-const times = 10;
+const failuresPerSeries = 10;
 
 const quietSeconds = 15;
 const quiet: readonly Latency[] = [constant(0), ...slow.map(({ latency }) => latency)];
@@ -63,7 +63,7 @@ const quiet: readonly Latency[] = [constant(0), ...slow.map(({ latency }) => lat
 const writesPerSecond = { fast: 100, slow: 20 };
 
 /** The base pause between two leader failures. 10 round trips are added, so that nodes can measure RTTs again. */
-const restMs = 1000;
+const pauseMs = 1000;
 
 /** The timeout for a failover or a recovery. */
 const timeoutMs = 20_000;
@@ -76,20 +76,20 @@ export const failover: Benchmark = {
     for (const series of fast) found.push(await measure(series));
     found.push(...(await Promise.all(slow.map(measure))));
     const rows = [...fast, slow].flat().map((series, at) => {
-      const { outagesMs = [], returnsMs = [] } = found[at] ?? {};
-      const row = rowOf(series, outagesMs, returnsMs);
+      const { outagesMs = [], recoveriesMs = [] } = found[at] ?? {};
+      const row = rowOf(series, outagesMs, recoveriesMs);
       print(`${row.join(', ')}: ${outagesMs.map((ms) => formatNumber(ms)).join(' ')}`);
       return row;
     });
-    const elections = await Promise.all(quiet.map(electionsInQuiet));
+    const elections = await Promise.all(quiet.map(countSpuriousElections));
     print(
       quiet.map((latency, at) => `${describe(latency)}: ${elections[at]} elections`).join('\n'),
     );
-    return `The leader of a cluster of real processes is killed or cut off, ${times} times for each row. The table shows the time
+    return `The leader of a cluster of real processes is killed or cut off, ${failuresPerSeries} times for each row. The table shows the time
 until another node answers a new write. Each node gets ${writesPerSecond.fast} writes per second, or ${writesPerSecond.slow} with latency. *Full recovery* is the
 time from the return of the lost node until every node has answered a write.
 
-${excerpt([head, ...rows], shown, print)}
+${summaryTable([head, ...rows], summaryColumns, print)}
 
 Three nodes also run for ${quietSeconds} s without a failure, at each of these latencies. Elections in those runs: ${formatNumber(elections.reduce((sum, count) => sum + count))}.`;
   },
@@ -99,40 +99,40 @@ interface Outages {
   /** The time from the leader failure until another node acknowledges a write that was invoked after it. */
   readonly outagesMs: number[];
   /** The time from the restart or reconnection of the old leader until every node has answered a write. */
-  readonly returnsMs: number[];
+  readonly recoveriesMs: number[];
 }
 
 async function measure({ nodeCount, latency, losses }: Series): Promise<Outages> {
   const live = await LiveCluster.start({ nodeCount, latency });
   const outagesMs: number[] = [];
-  const returnsMs: number[] = [];
+  const recoveriesMs: number[] = [];
   try {
     const perSecond = writesPerSecond[latency.meanMs === 0 ? 'fast' : 'slow'];
     live.load(perSecond * nodeCount, ['write']);
-    for (let time = 0; time < times; time++) {
+    for (let time = 0; time < failuresPerSeries; time++) {
       // Vary the phase of each failure relative to the heartbeats.
-      await live.wait(restMs + 20 * latency.meanMs + time * 7);
+      await live.wait(pauseMs + 20 * latency.meanMs + time * 7);
       const loss = losses[time % losses.length] ?? 'killed';
-      outagesMs.push(await within(live, loseLeader(live, loss)));
+      outagesMs.push(await timeUntilSettled(live, failLeader(live, loss)));
       if (loss === 'killed') live.processes.startAll();
       else live.network.heal();
-      returnsMs.push(await within(live, live.settle(live.nodes)));
+      recoveriesMs.push(await timeUntilSettled(live, live.settle(live.nodes)));
     }
   } finally {
     await live.stop();
   }
-  return { outagesMs, returnsMs };
+  return { outagesMs, recoveriesMs };
 }
 
 /** Returns the time until the promise settles, capped at `timeoutMs`. */
-async function within(live: LiveCluster, promise: Promise<unknown>): Promise<number> {
+async function timeUntilSettled(live: LiveCluster, promise: Promise<unknown>): Promise<number> {
   const { nowMs } = live;
   await Promise.race([promise, live.wait(timeoutMs)]);
   return live.nowMs - nowMs;
 }
 
 /** Kills or isolates the leader. Resolves when another node acknowledges a write that was invoked afterwards. */
-function loseLeader(live: LiveCluster, loss: Loss): Promise<Answer> {
+function failLeader(live: LiveCluster, loss: LeaderFailure): Promise<Answer> {
   const { leader, nowMs } = live;
   if (loss === 'killed') live.processes.kill([leader]);
   else live.isolate(leader);
@@ -145,7 +145,7 @@ function loseLeader(live: LiveCluster, loss: Loss): Promise<Answer> {
 }
 
 /** Counts the elections after the first, in a cluster without faults. */
-async function electionsInQuiet(latency: Latency): Promise<number> {
+async function countSpuriousElections(latency: Latency): Promise<number> {
   const live = await LiveCluster.start({ nodeCount: 3, latency });
   try {
     const before = live.elections.length;
@@ -160,7 +160,7 @@ async function electionsInQuiet(latency: Latency): Promise<number> {
 function rowOf(
   { nodeCount, latency, losses }: Series,
   outagesMs: readonly number[],
-  returnsMs: readonly number[],
+  recoveriesMs: readonly number[],
 ): string[] {
   const sorted = outagesMs.toSorted((a, b) => a - b);
   const p90 = sorted[Math.ceil(0.9 * sorted.length) - 1] ?? Number.NaN;
@@ -175,8 +175,8 @@ function rowOf(
     formatNumber(p90),
     formatNumber(sorted.at(-1) ?? Number.NaN),
     roundTripMs === 0 ? '' : formatNumber(middle / roundTripMs, 1),
-    formatNumber(median(returnsMs)),
-    formatNumber(Math.max(...returnsMs)),
+    formatNumber(median(recoveriesMs)),
+    formatNumber(Math.max(...recoveriesMs)),
   ];
 }
 

@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { connect, type StoreClient } from '../../src/store/client/index.ts';
 import { type Benchmark, formatNumber, median, table } from './benchmark.ts';
-import { ownStore, StoreCluster } from './store-cluster.ts';
+import { raftwrightCommand, StoreCluster } from './store-cluster.ts';
 
 /** The duration of the warm-up round, and of the measured round. */
 const roundMs = 2000;
@@ -20,7 +20,7 @@ interface Load {
   readonly valueBytes: number;
 }
 
-const usual: Load = { clients: 32, connections: 8, valueBytes: 256 };
+const defaultLoad: Load = { clients: 32, connections: 8, valueBytes: 256 };
 
 interface Cost {
   readonly count: number;
@@ -30,8 +30,8 @@ interface Cost {
   readonly medianMs: number;
 }
 
-async function puts(cluster: StoreCluster, load: Partial<Load> = {}): Promise<Cost> {
-  const { clients, connections, valueBytes } = { ...usual, ...load };
+async function measurePuts(cluster: StoreCluster, load: Partial<Load> = {}): Promise<Cost> {
+  const { clients, connections, valueBytes } = { ...defaultLoad, ...load };
   const { ports } = cluster;
   const all = Array.from({ length: connections }, (_, at) =>
     connect({ endpoints: [`127.0.0.1:${ports[at % ports.length]}`], timeoutMs: 60_000 }),
@@ -63,7 +63,7 @@ async function puts(cluster: StoreCluster, load: Partial<Load> = {}): Promise<Co
 
 async function warmUp(cluster: StoreCluster): Promise<void> {
   let count = 0;
-  while (count < warmUpPuts) count += (await puts(cluster)).count;
+  while (count < warmUpPuts) count += (await measurePuts(cluster)).count;
 }
 
 /** Adds key-value pairs of about 100 bytes, 128 per transaction. */
@@ -97,7 +97,7 @@ async function withCluster<Result>(
   action: (cluster: StoreCluster) => Promise<Result>,
 ): Promise<Result> {
   const directory = mkdtempSync(join(tmpdir(), 'raftwright-growth-'));
-  const program = [...ownStore, '--quota-backend-bytes', String(2 ** 36)];
+  const program = [...raftwrightCommand, '--quota-backend-bytes', String(2 ** 36)];
   const cluster = await StoreCluster.start(program, directory, size);
   try {
     return await action(cluster);
@@ -112,7 +112,7 @@ async function byMembers(print: Print): Promise<string> {
   for (const size of [1, 3, 5, 9]) {
     const cost = await withCluster(size, async (cluster) => {
       await warmUp(cluster);
-      return puts(cluster);
+      return measurePuts(cluster);
     });
     const row = [`${size}`, ...costRow(cost)];
     print(`members: ${row.join('  ')}`);
@@ -131,7 +131,7 @@ function byLoad(
     await warmUp(cluster);
     const rows: string[][] = [];
     for (const [name, load] of loads) {
-      const row = [name, ...costRow(await puts(cluster, load))];
+      const row = [name, ...costRow(await measurePuts(cluster, load))];
       print(`${what}: ${row.join('  ')}`);
       rows.push(row);
     }
@@ -149,7 +149,7 @@ function byKeys(print: Print): Promise<string> {
       client.close();
       filled = keys;
       await warmUp(cluster);
-      const cost = await puts(cluster);
+      const cost = await measurePuts(cluster);
       await cluster.stop();
       const startMs = performance.now();
       await cluster.run();
@@ -172,24 +172,24 @@ export const growth: Benchmark = {
   name: 'growth',
   title: 'The store as it grows',
   async measure(print) {
-    const ofClients = [10, 100, 1000, 10_000].map(
+    const clientLoads = [10, 100, 1000, 10_000].map(
       (clients) => [formatNumber(clients), { clients, connections: clients }] as const,
     );
-    const ofValues = [100, 1000, 10_000, 100_000, 1_000_000].map(
+    const valueSizeLoads = [100, 1000, 10_000, 100_000, 1_000_000].map(
       (valueBytes) => [formatNumber(valueBytes), { valueBytes }] as const,
     );
-    return `${usual.clients} clients on ${usual.connections} connections put ${usual.valueBytes} bytes, which a majority syncs to disk. CPU time is per put, summed over
+    return `${defaultLoad.clients} clients on ${defaultLoad.connections} connections put ${defaultLoad.valueBytes} bytes, which a majority syncs to disk. CPU time is per put, summed over
 all members. Each cluster first takes at least ${formatNumber(warmUpPuts)} puts, so that V8 compiles its code.
 
 ${await byMembers(print)}
 
 Three members, and values of other sizes:
 
-${await byLoad(print, 'bytes', ofValues)}
+${await byLoad(print, 'bytes', valueSizeLoads)}
 
 Three members, and clients with a connection each:
 
-${await byLoad(print, 'clients', ofClients)}
+${await byLoad(print, 'clients', clientLoads)}
 
 One member, with 100 bytes in each key and its value. After the puts it is killed and restarted. It then applies the
 log since its last snapshot. That log holds up to about 300,000 of these keys, so the restart time varies widely:

@@ -34,14 +34,14 @@ function open(port: number): Socket {
 
 /** The number of concurrent clients per port, and the pause between their requests. */
 const clientSettings: {
-  readonly [A in Abuse]: { readonly clients: number; readonly restMs: number };
+  readonly [A in Abuse]: { readonly clients: number; readonly intervalMs: number };
 } = {
-  slow: { clients: 200, restMs: 100 },
-  unread: { clients: 20, restMs: 200 },
-  huge: { clients: 2, restMs: 100 },
-  malformed: { clients: 4, restMs: 40 },
-  churn: { clients: 4, restMs: 20 },
-  pipelined: { clients: 2, restMs: 200 },
+  slow: { clients: 200, intervalMs: 100 },
+  unread: { clients: 20, intervalMs: 200 },
+  huge: { clients: 2, intervalMs: 100 },
+  malformed: { clients: 4, intervalMs: 40 },
+  churn: { clients: 4, intervalMs: 20 },
+  pipelined: { clients: 2, intervalMs: 200 },
 };
 
 /** The action that each client repeats. A returned socket is passed to the next repetition. */
@@ -82,7 +82,7 @@ function sendAndClose(port: number, bytes: string | Buffer): void {
 }
 
 function main([abuse, ...ports]: readonly string[]): void {
-  const { clients, restMs } = clientSettings[abuse as Abuse];
+  const { clients, intervalMs } = clientSettings[abuse as Abuse];
   for (const port of ports.map(Number)) {
     for (let client = 0; client < clients; client++) {
       let socket: Socket | null = null;
@@ -90,7 +90,7 @@ function main([abuse, ...ports]: readonly string[]): void {
         socket = actions[abuse as Abuse](port, socket);
         count++;
       };
-      setTimeout(() => setInterval(act, restMs), (restMs * client) / clients);
+      setTimeout(() => setInterval(act, intervalMs), (intervalMs * client) / clients);
     }
   }
   process.on('message', () => process.send?.(count, () => process.exit()));

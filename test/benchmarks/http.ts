@@ -3,7 +3,7 @@
 import { fork } from 'node:child_process';
 import { fileURLToPath } from 'node:url';
 import { type Answer, LiveCluster } from '../maelstrom/live-cluster.ts';
-import { type Benchmark, excerpt, firstMessageOf, formatNumber, median } from './benchmark.ts';
+import { type Benchmark, firstMessageOf, formatNumber, median, summaryTable } from './benchmark.ts';
 import { cpuMsOf } from './cpu-time.ts';
 import { type Abuse, abuses } from './http-abuse.ts';
 
@@ -15,7 +15,7 @@ const rounds = 3;
 /** A quiet phase has only the scraper. In an "elsewhere" phase, the abuse targets servers outside the cluster. */
 type Phase = 'quiet' | Abuse | `${Abuse} elsewhere`;
 
-interface Measured {
+interface Measurement {
   /** The latencies of successful operations, by round. */
   readonly rounds: number[][];
   operations: number;
@@ -33,7 +33,7 @@ export const http: Benchmark = {
   name: 'http',
   title: 'A metrics server under abuse',
   async measure(print) {
-    const phases = new Map<Phase, Measured>();
+    const phases = new Map<Phase, Measurement>();
     const bystander = fork(fileURLToPath(new URL('http-bystander.js', import.meta.url)));
     const elsewhere = await firstMessageOf<readonly number[]>(bystander, 'the bystander');
     const live = await LiveCluster.start({
@@ -64,7 +64,7 @@ export const http: Benchmark = {
   },
 };
 
-function emptyMeasurement(): Measured {
+function emptyMeasurement(): Measurement {
   return {
     rounds: [],
     operations: 0,
@@ -80,7 +80,7 @@ async function measure(
   live: LiveCluster,
   ports: readonly number[],
   abused: { readonly abuse: Abuse; readonly ports: readonly number[] },
-  measured: Measured,
+  measured: Measurement,
 ): Promise<void> {
   const abuser = abused.ports.length === 0 ? null : startAbuser(abused.abuse, abused.ports);
   await live.wait(300);
@@ -108,7 +108,7 @@ function cpuMs(live: LiveCluster): number {
 }
 
 /** The mean CPU utilization of a node, as a fraction of one core. */
-function share({ nodesCpuMs, elapsedMs }: Measured): number {
+function cpuUtilization({ nodesCpuMs, elapsedMs }: Measurement): number {
   return nodesCpuMs / elapsedMs / nodeCount;
 }
 
@@ -124,9 +124,9 @@ function startAbuser(abuse: Abuse, ports: readonly number[]): () => Promise<numb
 }
 
 /** Scrapes all nodes twice per second. */
-function scrape(ports: readonly number[], measured: Measured): () => Promise<void> {
+function scrape(ports: readonly number[], measured: Measurement): () => Promise<void> {
   const open = new Set<Promise<void>>();
-  const ask = async (port: number): Promise<void> => {
+  const scrapeOnce = async (port: number): Promise<void> => {
     measured.scrapes++;
     try {
       const signal = AbortSignal.timeout(1000);
@@ -138,8 +138,8 @@ function scrape(ports: readonly number[], measured: Measured): () => Promise<voi
   };
   const timer = setInterval(() => {
     for (const port of ports) {
-      const asked: Promise<void> = ask(port).finally(() => open.delete(asked));
-      open.add(asked);
+      const request: Promise<void> = scrapeOnce(port).finally(() => open.delete(request));
+      open.add(request);
     }
   }, 500);
   return async () => {
@@ -149,7 +149,7 @@ function scrape(ports: readonly number[], measured: Measured): () => Promise<voi
 }
 
 /** The columns of the summary table. The others appear only in the progress output. */
-const shown = ['abuse', 'ok', 'ratio of median', 'ratio of p99', 'scrapes answered'];
+const summaryColumns = ['abuse', 'ok', 'ratio of median', 'ratio of p99', 'scrapes answered'];
 
 /**
  * Ratios are medians over adjacent phases. The ratio to quiet phases includes the CPU time of the abusive client; the
@@ -159,15 +159,15 @@ const shown = ['abuse', 'ok', 'ratio of median', 'ratio of p99', 'scrapes answer
  * the server closes the connection at the first excess one.
  */
 function describe(
-  phases: ReadonlyMap<Phase, Measured>,
+  phases: ReadonlyMap<Phase, Measurement>,
   elections: number,
   print: (line: string) => void,
 ): string {
-  const of = (phase: Phase): Measured => phases.get(phase) ?? emptyMeasurement();
+  const of = (phase: Phase): Measurement => phases.get(phase) ?? emptyMeasurement();
   const quiet = of('quiet');
   const rows = abuses.map((abuse) => {
     const [here, elsewhere] = [of(abuse), of(`${abuse} elsewhere`)];
-    const own = ratio(here, elsewhere, median);
+    const ratioToElsewhere = ratio(here, elsewhere, median);
     const ok = here.rounds.flat().length;
     return [
       descriptions[abuse],
@@ -175,7 +175,7 @@ function describe(
       `${formatNumber(ok)} of ${formatNumber(here.operations)}`,
       `${formatNumber(median(here.rounds.flat()), 2)} ms`,
       formatNumber(ratio(here, quiet, median), 2),
-      formatNumber(own, 2),
+      formatNumber(ratioToElsewhere, 2),
       `${formatNumber(p99(here.rounds.flat()), 1)} ms`,
       formatNumber(ratio(here, quiet, p99), 2),
       formatNumber(ratio(here, elsewhere, p99), 2),
@@ -200,30 +200,30 @@ function describe(
   print(
     `quiet: median ${formatNumber(median(quietMs), 2)} ms, p99 ${formatNumber(p99(quietMs), 1)} ms`,
   );
-  print(`quiet: a node uses ${formatNumber(100 * share(quiet))} % of a CPU`);
+  print(`quiet: a node uses ${formatNumber(100 * cpuUtilization(quiet))} % of a CPU`);
   return `${nodeCount} nodes with their logs on disk serve ${perSecond} operations per second, half of them reads, while another process abuses
 their metrics ports. The ratios compare the clients' latency with that during the same abuse of another server on
 the machine. They are medians of ${rounds} rounds of ${phaseSeconds} s. A scraper asks each node twice a second, and waits 1 s at most.
 Elections during the benchmark: ${elections}.
 
-${excerpt([head, ...rows], shown, print)}`;
+${summaryTable([head, ...rows], summaryColumns, print)}`;
 }
 
-function percent(here: Measured, elsewhere: Measured): string {
-  return `${formatNumber(100 * (share(here) - share(elsewhere)), 1)} %`;
+function percent(here: Measurement, elsewhere: Measurement): string {
+  return `${formatNumber(100 * (cpuUtilization(here) - cpuUtilization(elsewhere)), 1)} %`;
 }
 
 /** The median of the per-round ratios of a statistic between two phases. */
 function ratio(
-  here: Measured,
-  beside: Measured,
-  part: (values: readonly number[]) => number,
+  here: Measurement,
+  reference: Measurement,
+  statistic: (values: readonly number[]) => number,
 ): number {
   // There is a quiet phase for each abuse, and those of all rounds are in one list.
-  const each = beside.rounds.length / here.rounds.length;
+  const each = reference.rounds.length / here.rounds.length;
   const ratios = here.rounds.map((values, round) => {
-    const others = beside.rounds.slice(round * each, (round + 1) * each).flat();
-    return part(values) / part(others);
+    const others = reference.rounds.slice(round * each, (round + 1) * each).flat();
+    return statistic(values) / statistic(others);
   });
   return median(ratios.filter((value) => !Number.isNaN(value)));
 }

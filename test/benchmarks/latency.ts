@@ -7,7 +7,7 @@ import type { Envelope, NetworkEvent } from '../../src/lab/model/network/maelstr
 import type { Body } from '../../src/maelstrom/message.ts';
 import { parsePackets } from '../../src/maelstrom/transport/peer-packets.ts';
 import { LiveCluster } from '../maelstrom/live-cluster.ts';
-import { type Benchmark, excerpt, formatNumber, median, table } from './benchmark.ts';
+import { type Benchmark, formatNumber, median, summaryTable, table } from './benchmark.ts';
 
 type Type = 'read' | 'write';
 const roles = ['leader', 'follower'] as const;
@@ -46,7 +46,7 @@ const countedSeconds = 4;
 const countedRates: readonly number[] = [0, 10, 1000];
 
 /** The columns of the summary table. The others appear only in the progress output. */
-const shown = ['operation', 'at', 'bound', 'delays'];
+const summaryColumns = ['operation', 'at', 'bound', 'delays'];
 
 export const latency: Benchmark = {
   name: 'latency',
@@ -66,12 +66,12 @@ class LatencyRecorder {
   readonly #arrivedMs = new Map<number, { readonly atMs: number; readonly type: string }>();
   readonly durations = new Map<string, number[]>();
   leader = (): string => '';
-  isOn = false;
+  isRecording = false;
   operations = 0;
   serverMessages = 0;
 
-  note(event: NetworkEvent, { message: { src, dest, body } }: Envelope, nowMs: number): void {
-    if (!this.isOn) return;
+  record(event: NetworkEvent, { message: { src, dest, body } }: Envelope, nowMs: number): void {
+    if (!this.isRecording) return;
     if (event === 'send' && src !== 'client' && dest !== 'client') this.serverMessages++;
     if (event === 'receive' && src === 'client' && body.msg_id !== undefined) {
       this.operations++;
@@ -93,17 +93,17 @@ async function measureDelays(print: (line: string) => void): Promise<string> {
   let elections = 0;
   for (const flags of new Set(kinds.map(({ args }) => args.join(' ')))) {
     const matching = kinds.filter(({ args }) => args.join(' ') === flags);
-    const watch = new LatencyRecorder();
+    const recorder = new LatencyRecorder();
     const live = await LiveCluster.start({
       nodeCount: 3,
       latency: { meanMs: delayMs, distribution: 'constant' },
       args: matching[0]?.args ?? [],
-      onMessage: (...seen) => watch.note(...seen),
+      onMessage: (...seen) => recorder.record(...seen),
     });
-    watch.leader = () => live.leader;
+    recorder.leader = () => live.leader;
     try {
       await live.wait(2000);
-      watch.isOn = true;
+      recorder.isRecording = true;
       live.load(delayedRate, ['read', 'write']);
       await live.wait(delayedSeconds * 1000);
     } finally {
@@ -112,7 +112,7 @@ async function measureDelays(print: (line: string) => void): Promise<string> {
     elections += live.elections.length - 1;
     for (const { name, type, needed } of matching) {
       for (const senderRole of roles) {
-        const durations = watch.durations.get(`${type} ${senderRole}`) ?? [];
+        const durations = recorder.durations.get(`${type} ${senderRole}`) ?? [];
         const ms = median(durations);
         const delays = ms / delayMs;
         const minDelays = needed[senderRole];
@@ -123,7 +123,7 @@ async function measureDelays(print: (line: string) => void): Promise<string> {
           formatNumber(minDelays),
           formatNumber(delays, 2),
           `${formatNumber(ms, 1)} ms`,
-          formatNumber(watch.serverMessages / watch.operations, 1),
+          formatNumber(recorder.serverMessages / recorder.operations, 1),
         ]);
       }
     }
@@ -134,7 +134,7 @@ async function measureDelays(print: (line: string) => void): Promise<string> {
 shows the median time from a request's arrival until its reply. The bound is a round trip to a majority, except
 under the leader's lease; a follower must also forward a write. ${leaders}
 
-${excerpt(rows, shown, print)}`;
+${summaryTable(rows, summaryColumns, print)}`;
 }
 
 interface MessageCounts {
@@ -157,13 +157,13 @@ async function countMessages(nodeCount: number, rate: number): Promise<MessageCo
   const parts = new Map<string, number>();
   const count = (counts: Map<string, number>, type: string): void =>
     void counts.set(type, (counts.get(type) ?? 0) + 1);
-  let isOn = false;
+  let isRecording = false;
   let operations = 0;
   const live = await LiveCluster.start({
     nodeCount,
     latency: { meanMs: 0, distribution: 'constant' },
     onMessage(event, { message: { src, dest, body } }) {
-      if (!isOn || event !== 'send' || dest === 'client') return;
+      if (!isRecording || event !== 'send' || dest === 'client') return;
       if (src === 'client') operations++;
       else count(byType, body.type);
       for (const type of partTypes(body)) count(parts, type);
@@ -172,9 +172,9 @@ async function countMessages(nodeCount: number, rate: number): Promise<MessageCo
   try {
     if (rate > 0) live.load(rate, ['read', 'write']);
     await live.wait(1500);
-    isOn = true;
+    isRecording = true;
     await live.wait(countedSeconds * 1000);
-    isOn = false;
+    isRecording = false;
   } finally {
     await live.stop();
   }

@@ -40,14 +40,14 @@ export class LineCluster {
     const cluster = new LineCluster(size);
     await Promise.all(
       cluster.names.map((name) =>
-        cluster.ask(name, { type: 'init', node_id: name, node_ids: cluster.names as string[] }),
+        cluster.call(name, { type: 'init', node_id: name, node_ids: cluster.names as string[] }),
       ),
     );
-    for (const name of cluster.names) await cluster.ask(name, { type: 'write', key: 0, value: 0 });
+    for (const name of cluster.names) await cluster.call(name, { type: 'write', key: 0, value: 0 });
     return cluster;
   }
 
-  ask(dest: string, request: Body): Promise<Body> {
+  call(dest: string, request: Body): Promise<Body> {
     const msgId = this.#nextMsgId++;
     return new Promise((resolve) => {
       this.#waiting.set(msgId, resolve);
@@ -71,11 +71,11 @@ export class LineCluster {
       const { message } = checked;
       const node = this.#nodes[this.names.indexOf(message.dest)];
       if (node !== undefined) node.receive(message);
-      else this.#answered(message.body);
+      else this.#onReply(message.body);
     }
   }
 
-  #answered(body: Body): void {
+  #onReply(body: Body): void {
     const waiting = this.#waiting.get(body.in_reply_to ?? 0);
     this.#waiting.delete(body.in_reply_to ?? 0);
     if (body.type === 'error' && body['code'] !== 20) throw new Error(JSON.stringify(body));

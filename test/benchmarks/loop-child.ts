@@ -8,7 +8,7 @@ import type { Body } from '../../src/maelstrom/message.ts';
 import { MaelstromNode, type Reply } from '../../src/maelstrom/node.ts';
 
 /** Returns a canned lin-kv reply. */
-function answer({ type }: Body): Reply {
+function cannedReply({ type }: Body): Reply {
   switch (type) {
     case 'read':
       return { type: 'read_ok', value: 3 };
@@ -21,7 +21,7 @@ function answer({ type }: Body): Reply {
 
 function runNode(wrap: (reply: Reply) => Reply | Promise<Reply>): void {
   const node = new MaelstromNode();
-  for (const type of ['read', 'write', 'cas']) node.handle(type, (body) => wrap(answer(body)));
+  for (const type of ['read', 'write', 'cas']) node.handle(type, (body) => wrap(cannedReply(body)));
   void node.run();
 }
 
@@ -35,7 +35,7 @@ function runBareLoop(): void {
     let replies = '';
     for (const line of lines) {
       const { src, dest, body } = JSON.parse(line);
-      const reply = body.type === 'init' ? { type: 'init_ok' } : answer(body);
+      const reply = body.type === 'init' ? { type: 'init_ok' } : cannedReply(body);
       const replyBody = { in_reply_to: body.msg_id, ...reply };
       replies += `${JSON.stringify({ src: dest, dest: src, body: replyBody })}\n`;
     }

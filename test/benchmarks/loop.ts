@@ -6,7 +6,7 @@ import { once } from 'node:events';
 import { fileURLToPath } from 'node:url';
 import { LinKvWorkload, linKvProtocol } from '../../src/lab/check/workloads/lin-kv.ts';
 import { createRandom } from '../../src/raft/index.ts';
-import { type Benchmark, excerpt, formatNumber, median } from './benchmark.ts';
+import { type Benchmark, formatNumber, median, summaryTable } from './benchmark.ts';
 import { cpuMsOf } from './cpu-time.ts';
 
 const loops = ['bare', 'node', 'promises'] as const;
@@ -26,7 +26,7 @@ interface Round {
 }
 
 /** A child process that runs one of the loops, and receives batches of requests. */
-class FedLoop {
+class LoopProcess {
   readonly #child: ChildProcess & { stdin: NodeJS.WritableStream; stdout: NodeJS.ReadableStream };
   #onOutput: (chunk: Buffer) => void = () => {};
 
@@ -42,11 +42,11 @@ class FedLoop {
   async start(): Promise<void> {
     const body = { type: 'init', msg_id: 1, node_id: 'n1', node_ids: ['n1'] };
     const line = `${JSON.stringify({ id: 0, src: 'c0', dest: 'n1', body })}\n`;
-    await this.answersTo(Buffer.from(line), 1);
+    await this.repliesTo(Buffer.from(line), 1);
   }
 
   /** Sends a batch, and resolves to the replies. */
-  async answersTo(batch: Buffer, size: number): Promise<readonly unknown[]> {
+  async repliesTo(batch: Buffer, size: number): Promise<readonly unknown[]> {
     const chunks: Buffer[] = [];
     await new Promise<void>((resolve) => {
       let missing = size;
@@ -106,31 +106,31 @@ function batchOf(size: number): Buffer {
 }
 
 async function measure(print: (line: string) => void): Promise<string> {
-  const fed = new Map(loops.map((loop) => [loop, new FedLoop(loop)] as const));
-  for (const loop of fed.values()) await loop.start();
-  await agree([...fed.values()]);
+  const processes = new Map(loops.map((loop) => [loop, new LoopProcess(loop)] as const));
+  for (const loop of processes.values()) await loop.start();
+  await assertSameReplies([...processes.values()]);
   const rows: string[][] = [];
   for (const size of batchSizes) {
     const batch = batchOf(size);
     const results = new Map(loops.map((loop) => [loop, [] as Round[]] as const));
-    for (const loop of fed.values()) await loop.run(batch, size, 2 * roundMs);
+    for (const loop of processes.values()) await loop.run(batch, size, 2 * roundMs);
     for (let round = 0; round < rounds; round++) {
-      for (const [loop, child] of fed) {
+      for (const [loop, child] of processes) {
         results.get(loop)?.push(await child.run(batch, size, roundMs));
       }
     }
     rows.push(row(size, results));
     print((rows.at(-1) ?? []).join('  '));
   }
-  for (const loop of fed.values()) await loop.stop();
+  for (const loop of processes.values()) await loop.stop();
   return text(rows, print);
 }
 
 /** @throws AssertionError if the loops reply differently, which would invalidate the comparison */
-async function agree(all: readonly FedLoop[]): Promise<void> {
+async function assertSameReplies(all: readonly LoopProcess[]): Promise<void> {
   const size = 100;
   const batch = batchOf(size);
-  const answers = await Promise.all(all.map((loop) => loop.answersTo(batch, size)));
+  const answers = await Promise.all(all.map((loop) => loop.repliesTo(batch, size)));
   for (const each of answers) assert.deepEqual(each, answers[0]);
 }
 
@@ -155,7 +155,7 @@ function row(size: number, results: ReadonlyMap<Loop, readonly Round[]>): string
 }
 
 /** The columns of the summary table. The others appear only in the progress output. */
-const shown = ['requests a write', 'node/s', 'node µs', 'async µs', 'bare µs'];
+const summaryColumns = ['requests a write', 'node/s', 'node µs', 'async µs', 'bare µs'];
 
 function text(rows: readonly (readonly string[])[], print: (line: string) => void): string {
   const rates = ['requests a write', 'bare/s', 'node/s', 'async/s'];
@@ -164,7 +164,7 @@ function text(rows: readonly (readonly string[])[], print: (line: string) => voi
 only splits lines, and calls \`JSON.parse\` and \`JSON.stringify\`. The three take turns for ${rounds} rounds of ${roundMs} ms. Times
 are CPU time for a request, kernel included.
 
-${excerpt([[...rates, ...cpu], ...rows], shown, print)}`;
+${summaryTable([[...rates, ...cpu], ...rows], summaryColumns, print)}`;
 }
 
 export const loop: Benchmark = {

@@ -5,11 +5,11 @@ import {
   Cluster,
   type ClusterOptions,
   eventually,
-  ownStore,
   randomText,
+  serveCommand,
 } from '../system/networks/cluster.ts';
-import { whyNoEmulator } from '../system/networks/emulator.ts';
-import { catchUp, coordinate } from '../system/networks/scenarios.ts';
+import { emulatorSkipReason } from '../system/networks/emulator.ts';
+import { catchUp, checkCoordination } from '../system/networks/scenarios.ts';
 import { type Benchmark, formatNumber, table } from './benchmark.ts';
 import { findEtcd } from './go-programs.ts';
 
@@ -37,7 +37,7 @@ async function putLarge(cluster: Cluster): Promise<string> {
   return `${succeeded} succeed in ${took}, with ${elections} elections`;
 }
 
-const catchingUp = (megabytes: number, megabits: number): Case => ({
+const catchUpCase = (megabytes: number, megabits: number): Case => ({
   title: `${megabits} Mbit/s: a follower lacks ${megabytes} MB`,
   link: {},
   async measure(cluster) {
@@ -66,11 +66,11 @@ const cases: readonly Case[] = [
   {
     title: '280 ms: locks, leases and watches at followers',
     link: { roundTripMs: 280 },
-    measure: (cluster) => coordinate(cluster).then(() => 'work'),
+    measure: (cluster) => checkCoordination(cluster).then(() => 'work'),
   },
   { title: '4 Mbit/s: five puts of 0.9 MB', link: { megabits: 4 }, measure: putLarge },
-  catchingUp(6, 4),
-  catchingUp(2, 1),
+  catchUpCase(6, 4),
+  catchUpCase(2, 1),
   {
     title: 'timers of 500 and 5,000 ms: the leader is cut off',
     link: {},
@@ -95,9 +95,9 @@ export const networks: Benchmark = {
   name: 'networks',
   title: 'The store on slow networks',
   async measure(print) {
-    const obstacle = whyNoEmulator();
-    if (obstacle) return `Not measured: ${obstacle}.`;
-    const programs = [{ name: 'raftwright', command: ownStore }, findEtcd()];
+    const skipReason = emulatorSkipReason();
+    if (skipReason) return `Not measured: ${skipReason}.`;
+    const programs = [{ name: 'raftwright', command: serveCommand }, findEtcd()];
     const rows = [['', ...programs.map(({ name }) => name)]];
     for (const one of cases) {
       const row = [one.title];

@@ -3,7 +3,7 @@
 import { availableParallelism } from 'node:os';
 import { fileURLToPath } from 'node:url';
 import { repositoryFile } from '../support/process.ts';
-import { type Benchmark, excerpt, formatNumber, median } from './benchmark.ts';
+import { type Benchmark, formatNumber, median, summaryTable } from './benchmark.ts';
 import { DrivenCluster, type LoadResults, type Mix } from './driven-cluster.ts';
 
 const mixes: readonly Mix[] = ['mixed', 'writes'];
@@ -15,9 +15,9 @@ const clientsPerNode = 100;
 const warmUpSeconds = 2;
 const saturatedSeconds = 4;
 const openLoopSeconds = 3;
-const openLoopParts = [0.5, 0.9];
+const openLoopFractions = [0.5, 0.9];
 
-interface Measured {
+interface Measurement {
   readonly nodeCount: number;
   readonly mix: Mix;
   readonly saturated: LoadResults;
@@ -27,14 +27,14 @@ interface Measured {
   readonly idle: LoadResults;
 }
 
-async function measureCluster(nodeCount: number, mix: Mix): Promise<Measured> {
+async function measureCluster(nodeCount: number, mix: Mix): Promise<Measurement> {
   const linKv = { nodeCount, bin: repositoryFile('bin/lin-kv'), args: ['--in-memory'] };
   const bareLoop = fileURLToPath(new URL('loop-child.js', import.meta.url));
-  const nothing = { nodeCount, bin: process.execPath, args: [bareLoop, 'bare'] };
+  const noOpNodes = { nodeCount, bin: process.execPath, args: [bareLoop, 'bare'] };
   const concurrency = clientsPerNode * nodeCount;
   const load = { mix, rate: Number.POSITIVE_INFINITY, concurrency };
 
-  const idleCluster = new DrivenCluster(nothing);
+  const idleCluster = new DrivenCluster(noOpNodes);
   await idleCluster.start();
   await idleCluster.run({ ...load, seconds: 1 });
   const idle = await idleCluster.run({ ...load, seconds: warmUpSeconds });
@@ -45,8 +45,8 @@ async function measureCluster(nodeCount: number, mix: Mix): Promise<Measured> {
   await cluster.run({ ...load, seconds: warmUpSeconds });
   const saturated = await cluster.run({ ...load, seconds: saturatedSeconds });
   const openLoop: LoadResults[] = [];
-  for (const part of openLoopParts) {
-    const rate = part * saturated.operationsPerSecond;
+  for (const fraction of openLoopFractions) {
+    const rate = fraction * saturated.operationsPerSecond;
     openLoop.push(await cluster.run({ ...load, rate, seconds: openLoopSeconds }));
   }
   await cluster.stop();
@@ -54,7 +54,7 @@ async function measureCluster(nodeCount: number, mix: Mix): Promise<Measured> {
 }
 
 async function measure(print: (line: string) => void): Promise<string> {
-  const results: Measured[] = [];
+  const results: Measurement[] = [];
   for (const nodeCount of nodeCounts) {
     for (const mix of mixes) {
       const measured = await measureCluster(nodeCount, mix);
@@ -80,7 +80,7 @@ const saturationHead = [
 ];
 
 /** The columns of the summary table. The others appear only in the progress output. */
-const saturationShown = [
+const saturationColumns = [
   'nodes',
   'operations',
   'op/s',
@@ -94,7 +94,7 @@ const saturationShown = [
  * The test harness has one thread, and does not limit the nodes while it uses less than
  * one CPU.
  */
-function saturationRow({ nodeCount, mix, saturated, idle }: Measured): string[] {
+function saturationRow({ nodeCount, mix, saturated, idle }: Measurement): string[] {
   const { operationsPerSecond, nodeCpuUs, harnessCpuUs, harnessShare, messagesPerOperation } =
     saturated;
   const [leader = 0, ...followers] = nodeCpuUs.toSorted((a, b) => b - a);
@@ -119,13 +119,13 @@ const latencyHead = [
   'operations',
   'saturated: median',
   'saturated: p99',
-  ...openLoopParts.flatMap((part) =>
-    ['reached', 'median', 'p99'].map((what) => `${100 * part} % load: ${what}`),
+  ...openLoopFractions.flatMap((fraction) =>
+    ['reached', 'median', 'p99'].map((what) => `${100 * fraction} % load: ${what}`),
   ),
   'unanswered',
 ];
 
-const latencyShown = [
+const latencyColumns = [
   'nodes',
   'operations',
   'saturated: median',
@@ -138,10 +138,10 @@ const latencyShown = [
  * At saturation, the latency is the number of clients divided by the rate. Below it, no operation
  * starts while all clients wait, so the reached rate can be lower than the intended one.
  */
-function latencyRow({ nodeCount, mix, saturated, openLoop }: Measured): string[] {
+function latencyRow({ nodeCount, mix, saturated, openLoop }: Measurement): string[] {
   const loads = [saturated, ...openLoop];
   const latencies = (load: LoadResults): string[] =>
-    [0.5, 0.99].map((part) => formatNumber(quantile(load, part), 1));
+    [0.5, 0.99].map((fraction) => formatNumber(quantile(load, fraction), 1));
   const reached = ({ operationsPerSecond }: LoadResults): string =>
     `${formatNumber((100 * operationsPerSecond) / saturated.operationsPerSecond)} %`;
   return [
@@ -153,20 +153,20 @@ function latencyRow({ nodeCount, mix, saturated, openLoop }: Measured): string[]
   ];
 }
 
-function quantile({ latenciesMs }: LoadResults, part: number): number {
-  return latenciesMs[Math.floor(part * latenciesMs.length)] ?? Number.NaN;
+function quantile({ latenciesMs }: LoadResults, fraction: number): number {
+  return latenciesMs[Math.floor(fraction * latenciesMs.length)] ?? Number.NaN;
 }
 
-function text(results: readonly Measured[], print: (line: string) => void): string {
+function text(results: readonly Measurement[], print: (line: string) => void): string {
   return `Processes of \`bin/lin-kv\`, with their logs in memory, share ${availableParallelism()} CPUs with the test harness. Each node has ${clientsPerNode} clients,
 which send a request as soon as they have an answer. *Mixed* is the lin-kv workload, half of it reads. The
 baseline, *harness alone*, has nodes that answer at once. CPU time includes the kernel.
 
-${excerpt([saturationHead, ...results.map(saturationRow)], saturationShown, print)}
+${summaryTable([saturationHead, ...results.map(saturationRow)], saturationColumns, print)}
 
 Latency in milliseconds at the clients, at that rate and with random arrivals at half of it:
 
-${excerpt([latencyHead, ...results.map(latencyRow)], latencyShown, print)}`;
+${summaryTable([latencyHead, ...results.map(latencyRow)], latencyColumns, print)}`;
 }
 
 export const nodes: Benchmark = {

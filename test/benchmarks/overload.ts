@@ -7,8 +7,8 @@ import { setTimeout } from 'node:timers/promises';
 import { type Benchmark, formatNumber, table } from './benchmark.ts';
 import { findEtcd, type Program } from './go-programs.ts';
 import { settle } from './settle.ts';
-import { ownStore, StoreCluster } from './store-cluster.ts';
-import { type Flood, type Overload, StoreLoad } from './store-load.ts';
+import { raftwrightCommand, StoreCluster } from './store-cluster.ts';
+import { type OverloadStats, type OverloadWorkload, StoreLoad } from './store-load.ts';
 
 const roundMs = 10_000;
 
@@ -18,7 +18,7 @@ const leaseMarginMs = 1000;
 /** The offered loads, as multiples of the capacity. */
 const factors = [1, 2, 6];
 
-interface Workload extends Omit<Flood, 'ms' | 'perSecond'> {
+interface Workload extends Omit<OverloadWorkload, 'ms' | 'perSecond'> {
   readonly operation: string;
   readonly keys: number;
 }
@@ -51,7 +51,7 @@ const workloads: readonly Workload[] = [
   },
 ];
 
-interface Result extends Overload {
+interface Result extends OverloadStats {
   readonly offered: number;
   readonly lostLeases: number;
   readonly rejectedPercent: number;
@@ -69,18 +69,18 @@ async function measure(
   const cluster = await StoreCluster.start(command, directory, 3);
   const load = new StoreLoad(cluster);
   // The lease clients run in a separate process, because the load also overloads its own client.
-  const bystanders = new StoreLoad(cluster);
+  const leaseClients = new StoreLoad(cluster);
   const run = async (offered: number, clients: number, ms: number): Promise<Result> => {
     await settle(cluster);
-    const keeping = bystanders.run({ name: 'leases', ms: ms + 2 * leaseMarginMs });
+    const leaseRound = leaseClients.run({ name: 'leases', ms: ms + 2 * leaseMarginMs });
     await setTimeout(leaseMarginMs);
     const round = await load.run({ ...workload, perSecond: offered, clients, ms });
-    const overload = round.overload as Overload;
+    const overload = round.overload as OverloadStats;
     const percent = (count: number): number =>
       (100 * count) / (round.waitsMs.length + round.failures.length);
     const rejectedPercent = percent(overload.rejected);
     const timedOutPercent = percent(round.failures.length - overload.rejected);
-    const lostLeases = (await keeping).failures.length;
+    const lostLeases = (await leaseRound).failures.length;
     const result = { offered, ...overload, lostLeases, rejectedPercent, timedOutPercent };
     const fields = Object.entries(result).map(([name, value]) => `${name} ${formatNumber(value)}`);
     print(`${workload.name}: ${program.name}: ${fields.join(', ')}`);
@@ -100,7 +100,7 @@ async function measure(
     return results;
   } finally {
     load.close();
-    bystanders.close();
+    leaseClients.close();
     await cluster.stop();
     rmSync(directory, { recursive: true, force: true });
   }
@@ -123,10 +123,14 @@ export const overload: Benchmark = {
     const etcd = findEtcd();
     const rows = [['workload', 'load', ...columns.map(([title]) => title)]];
     for (const workload of workloads) {
-      const own = await measure({ name: 'raftwright', command: ownStore }, workload, print);
+      const raftwright = await measure(
+        { name: 'raftwright', command: raftwrightCommand },
+        workload,
+        print,
+      );
       const peer = await measure(etcd, workload, print);
       for (const [at, factor] of factors.entries()) {
-        const pair = [own[at], peer[at]] as Result[];
+        const pair = [raftwright[at], peer[at]] as Result[];
         const cells = columns.map(([, field]) =>
           pair.map((it) => formatNumber(it[field])).join(' / '),
         );

@@ -69,7 +69,7 @@ async function profileNodes(): Promise<void> {
   harness.stop(harnessFile);
   for (const pid of cluster.pids) process.kill(pid, 'SIGUSR2');
   const files = cluster.pids.map((pid) => join(directory, `${pid}.cpuprofile`));
-  await Promise.race([cluster.failed, written(files)]);
+  await Promise.race([cluster.failed, waitForFiles(files)]);
   await cluster.stop();
 
   const rate = Math.round(results.operationsPerSecond);
@@ -83,7 +83,7 @@ async function profileNodes(): Promise<void> {
   report('the test harness', harnessFile);
 }
 
-async function written(files: readonly string[]): Promise<void> {
+async function waitForFiles(files: readonly string[]): Promise<void> {
   while (!files.every(existsSync)) await new Promise((resolve) => setTimeout(resolve, 50));
 }
 

@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { type Benchmark, formatNumber, formatRange, table } from './benchmark.ts';
 import { findEtcd } from './go-programs.ts';
 import { settle } from './settle.ts';
-import { ownStore, StoreCluster } from './store-cluster.ts';
+import { raftwrightCommand, StoreCluster } from './store-cluster.ts';
 import { StoreLoad } from './store-load.ts';
 
 const runs = 3;
@@ -51,7 +51,7 @@ export const restart: Benchmark = {
   name: 'restart',
   title: 'A restart',
   async measure(print) {
-    const programs = [{ name: 'raftwright', command: ownStore }, findEtcd()];
+    const programs = [{ name: 'raftwright', command: raftwrightCommand }, findEtcd()];
     const rows = [
       ['values', 'signal', ...programs.flatMap(({ name }) => [`${name} stops`, 'starts'])],
     ];

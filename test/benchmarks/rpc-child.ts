@@ -9,7 +9,7 @@ const methods: ReadonlyMap<string, Method> = new Map<string, Method>([
   ['/test.Test/Echo', { kind: 'unary', handle: (bytes, call) => call.reply(Buffer.from(bytes)) }],
 ]);
 
-function own(): Server {
+function createRaftwrightServer(): Server {
   return createServer((socket) => {
     new Connection(socket, {
       isServer: true,
@@ -20,7 +20,7 @@ function own(): Server {
 }
 
 /** The same echo server on `node:http2`. It echoes the gRPC length prefix without parsing it. */
-function ofNodejs(): Server {
+function createNodeServer(): Server {
   const server = createHttp2Server();
   server.on('stream', (stream) => {
     const parts: Buffer[] = [];
@@ -35,6 +35,6 @@ function ofNodejs(): Server {
   return server as unknown as Server;
 }
 
-const server = process.argv[2] === 'node:http2' ? ofNodejs() : own();
+const server = process.argv[2] === 'node:http2' ? createNodeServer() : createRaftwrightServer();
 server.listen(0, '127.0.0.1', () => process.send?.((server.address() as AddressInfo).port));
 process.on('disconnect', () => process.exit());

@@ -10,7 +10,7 @@ const kinds = ['src/rpc', 'node:http2'] as const;
 const rounds = 3;
 const roundMs = 1500;
 const connections = 8;
-const callsAtOnce = 16;
+const concurrentCalls = 16;
 
 export const rpc: Benchmark = {
   name: 'rpc',
@@ -38,10 +38,10 @@ export const rpc: Benchmark = {
     } finally {
       for (const child of children) child.kill();
     }
-    const own = median(perSecond['src/rpc']);
-    const other = median(perSecond['node:http2']);
-    return `The store's gRPC server answers ${formatNumber(own)} calls per CPU second, ${formatNumber(own / other, 1)} times the ${formatNumber(other)} of a server on
-\`node:http2\`. These are medians of ${rounds} rounds, with ${callsAtOnce} open calls of 256 bytes on each of ${connections} connections.`;
+    const raftwrightRate = median(perSecond['src/rpc']);
+    const nodeRate = median(perSecond['node:http2']);
+    return `The store's gRPC server answers ${formatNumber(raftwrightRate)} calls per CPU second, ${formatNumber(raftwrightRate / nodeRate, 1)} times the ${formatNumber(nodeRate)} of a server on
+\`node:http2\`. These are medians of ${rounds} rounds, with ${concurrentCalls} open calls of 256 bytes on each of ${connections} connections.`;
   },
 };
 
@@ -60,7 +60,7 @@ async function load(port: number): Promise<number> {
     }
   };
   await Promise.all(
-    clients.flatMap((client) => Array.from({ length: callsAtOnce }, () => runClient(client))),
+    clients.flatMap((client) => Array.from({ length: concurrentCalls }, () => runClient(client))),
   );
   for (const client of clients) client.close();
   return calls;

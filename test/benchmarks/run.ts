@@ -71,8 +71,10 @@ function describeRun(): string {
 - Machine: ${cpus().length} × ${cpu?.model.trim()}, ${Math.round(totalmem() / 2 ** 30)} GiB, ${type()} ${release()}, Node.js ${process.version}`;
 }
 
-const wanted = process.argv.slice(2);
-const unknown = wanted.filter((name) => !benchmarks.some((benchmark) => benchmark.name === name));
+const requestedNames = process.argv.slice(2);
+const unknown = requestedNames.filter(
+  (name) => !benchmarks.some((benchmark) => benchmark.name === name),
+);
 if (unknown.length > 0) {
   const known = benchmarks.map(({ name }) => name).join(', ');
   process.stderr.write(`unknown benchmark: ${unknown.join(', ')}; expected one of ${known}\n`);
@@ -81,19 +83,19 @@ if (unknown.length > 0) {
 const print = (line: string): void => void process.stderr.write(`${line}\n`);
 // Before the measurements, because the working tree may change while they run.
 const run = describeRun();
-const isWhole = wanted.length === 0;
+const isFullRun = requestedNames.length === 0;
 const sections: string[] = [];
 for (const { name, title, measure } of benchmarks) {
-  if (!isWhole && !wanted.includes(name)) continue;
+  if (!isFullRun && !requestedNames.includes(name)) continue;
   print(`--- ${name}`);
   const startMs = performance.now();
   const text = (await measure(print)).trim();
   print(`--- ${name} took ${Math.round((performance.now() - startMs) / 1000)} s`);
-  const ownRun = isWhole ? '' : `${run}\n\n`;
-  const section = `## ${title}\n\n\`make bench ARGS=${name}\`\n\n${ownRun}${text}\n`;
+  const runHeader = isFullRun ? '' : `${run}\n\n`;
+  const section = `## ${title}\n\n\`make bench ARGS=${name}\`\n\n${runHeader}${text}\n`;
   // Print the section now, so that it is not lost if a later benchmark fails.
   process.stdout.write(`${section}\n`);
   if (published.some((benchmark) => benchmark.name === name)) sections.push(section);
 }
 const page = readFileSync(pageFile, 'utf8');
-writeFileSync(pageFile, sections.reduce(withSection, isWhole ? withRun(page, run) : page));
+writeFileSync(pageFile, sections.reduce(withSection, isFullRun ? withRun(page, run) : page));

@@ -8,7 +8,7 @@ import { fileURLToPath } from 'node:url';
 import { linKv } from '../../src/lab/check/workloads/lin-kv.ts';
 import type { HarnessResult } from '../../src/lab/run/harness/harness-options.ts';
 import { repositoryFile } from '../support/process.ts';
-import { type Benchmark, excerpt, formatNumber } from './benchmark.ts';
+import { type Benchmark, formatNumber, summaryTable } from './benchmark.ts';
 import { runOnce } from './harness-run.ts';
 
 const nodes: readonly string[] = ['n0', 'n1', 'n2', 'n3', 'n4'];
@@ -36,7 +36,7 @@ const programs: readonly Program[] = [
 ];
 
 /** The columns of the summary table. The others appear only in the progress output. */
-const shown = ['node program', 'turn', 'operations', 'server messages for each'];
+const summaryColumns = ['node program', 'turn', 'operations', 'server messages for each'];
 
 export const saturated: Benchmark = {
   name: 'saturated',
@@ -63,7 +63,7 @@ export const saturated: Benchmark = {
 [\`--message-cost ${messageCostMs}\`](testing/harness.md#a-saturated-machine), which fills the ${availableParallelism()} CPUs. The baseline is a
 program that answers at once. Other work on the machine can halve a turn, so compare the best turn of each program.
 
-${excerpt([head, ...byProgram], shown, print)}`;
+${summaryTable([head, ...byProgram], summaryColumns, print)}`;
   },
 };
 

@@ -14,7 +14,7 @@ import {
   membershipOf,
   Raft,
 } from '../../src/raft/index.ts';
-import { type Benchmark, excerpt, formatNumber, median, table } from './benchmark.ts';
+import { type Benchmark, formatNumber, median, summaryTable, table } from './benchmark.ts';
 import { LineCluster } from './line-cluster.ts';
 
 /** The CPU time of this process, in microseconds. */
@@ -31,7 +31,7 @@ interface Cost {
 }
 
 /** Writes at all nodes in turn, with `concurrency` writes in flight. */
-async function writes(
+async function measureWrites(
   cluster: LineCluster,
   count: number,
   concurrency: number,
@@ -50,7 +50,7 @@ async function writes(
   const client = async (name: string): Promise<void> => {
     while (started < count) {
       const { key, value } = write(started++);
-      await cluster.ask(name, { type: 'write', key, value });
+      await cluster.call(name, { type: 'write', key, value });
     }
   };
   const before = cpuMicros();
@@ -78,10 +78,10 @@ async function byNodes(): Promise<string> {
   const rows: string[][] = [['nodes', 'µs of CPU for a write, all nodes']];
   for (const size of [3, 5, 9]) {
     const costs = await withCluster(size, async (cluster) => {
-      await writes(cluster, 3000, 256, (number) => ({ key: number % 100, value: number }));
+      await measureWrites(cluster, 3000, 256, (number) => ({ key: number % 100, value: number }));
       const measured: number[] = [];
       for (let round = 0; round < rounds; round++) {
-        const cost = await writes(cluster, 8000, 256, (n) => ({ key: n % 100, value: n }));
+        const cost = await measureWrites(cluster, 8000, 256, (n) => ({ key: n % 100, value: n }));
         measured.push(cost.micros);
       }
       return measured;
@@ -135,8 +135,8 @@ async function byStoredKeys(): Promise<string> {
   const rows = [['keys', 'µs of CPU for a write, three nodes', 'longest stall of all three, ms']];
   for (const keys of [1e3, 5e5]) {
     const { micros, stallMs } = await withCluster(3, async (cluster) => {
-      await writes(cluster, keys, 1024, (number) => ({ key: number, value: number % 5 }));
-      return await writes(cluster, 150_000, 1024, (n) => ({
+      await measureWrites(cluster, keys, 1024, (number) => ({ key: number, value: number % 5 }));
+      return await measureWrites(cluster, 150_000, 1024, (n) => ({
         key: (n * 7919) % keys,
         value: n % 5,
       }));
@@ -215,8 +215,12 @@ function commitMicros(core: Raft<number>): number {
  * is only printed, compares with a program that only encodes and decodes them three times.
  */
 async function byValue(print: (line: string) => void): Promise<string> {
-  const shown = ['bytes of the value', 'µs of CPU for a write, three nodes', 'MB a second'];
-  const rows = [[...shown, 'of bare JSON']];
+  const summaryColumns = [
+    'bytes of the value',
+    'µs of CPU for a write, three nodes',
+    'MB a second',
+  ];
+  const rows = [[...summaryColumns, 'of bare JSON']];
   for (const bytes of [10, 1e3, 1e6]) {
     const value = 'x'.repeat(bytes);
     const count = Math.max(60, Math.min(8000, Math.round(2e7 / bytes)));
@@ -226,11 +230,11 @@ async function byValue(print: (line: string) => void): Promise<string> {
         key: number % 10,
         value,
       });
-      await writes(cluster, Math.ceil(count / 4), concurrency, write);
+      await measureWrites(cluster, Math.ceil(count / 4), concurrency, write);
       const costs: number[] = [];
       const bares: number[] = [];
       for (let round = 0; round < rounds; round++) {
-        costs.push((await writes(cluster, count, concurrency, write)).micros);
+        costs.push((await measureWrites(cluster, count, concurrency, write)).micros);
         bares.push(bareMicros(value, count));
       }
       return { micros: median(costs), bare: median(bares) };
@@ -242,7 +246,7 @@ async function byValue(print: (line: string) => void): Promise<string> {
       formatNumber(bare / micros, 2),
     ]);
   }
-  return excerpt(rows, shown, print);
+  return summaryTable(rows, summaryColumns, print);
 }
 
 /** The baseline: encodes and decodes each write three times, once for the client and once for each follower. */

@@ -5,7 +5,7 @@ import { linKv } from '../../src/lab/check/workloads/lin-kv.ts';
 import type { FaultKind } from '../../src/lab/model/faults/nemesis.ts';
 import type { HarnessResult } from '../../src/lab/run/harness/harness-options.ts';
 import { repositoryFile } from '../support/process.ts';
-import { type Benchmark, excerpt, formatNumber, table } from './benchmark.ts';
+import { type Benchmark, formatNumber, summaryTable, table } from './benchmark.ts';
 import { type HarnessRun, runOnce } from './harness-run.ts';
 
 const nodeCounts: readonly number[] = [3, 5, 9, 25];
@@ -37,7 +37,14 @@ const loads = [
 ];
 
 /** The columns of the summary table. The others appear only in the progress output. */
-const shown = ['workload', 'faults', 'nodes', 'share answered', 'median', 'messages per operation'];
+const summaryColumns = [
+  'workload',
+  'faults',
+  'nodes',
+  'share answered',
+  'median',
+  'messages per operation',
+];
 
 export const sizes: Benchmark = {
   name: 'sizes',
@@ -73,7 +80,7 @@ ${idleTable}
 Broadcast has \`--rate 100 --latency 100\`, and must be linearizable. Lin-kv has \`--rate 20 --concurrency 2n\`.
 Partitions begin or end about every ${intervalSeconds} s. The share counts only requests that could be answered.
 
-${excerpt([head, ...rows], shown, print)}`;
+${summaryTable([head, ...rows], summaryColumns, print)}`;
   },
 };
 

@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { type Benchmark, formatNumber, table } from './benchmark.ts';
 import { findEtcd } from './go-programs.ts';
 import { settle } from './settle.ts';
-import { ownStore, StoreCluster } from './store-cluster.ts';
+import { raftwrightCommand, StoreCluster } from './store-cluster.ts';
 import { StoreLoad } from './store-load.ts';
 import { percentile } from './store-results.ts';
 import { type Dataset, datasets, type StoreWorkload } from './store-workloads.ts';
@@ -47,7 +47,7 @@ export const steady: Benchmark = {
     const sides: [StoreCluster, StoreLoad][] = [];
     const rows = [['offered per second', ...titles]];
     try {
-      for (const [at, command] of [ownStore, etcd.command].entries()) {
+      for (const [at, command] of [raftwrightCommand, etcd.command].entries()) {
         const cluster = await StoreCluster.start(command, join(directory, `${at}`), 3, true);
         const load = new StoreLoad(cluster);
         sides.push([cluster, load]);

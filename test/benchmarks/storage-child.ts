@@ -94,9 +94,9 @@ async function submitAll(
   count: number,
   command: string,
 ): Promise<void> {
-  let left = count;
+  let remaining = count;
   const client = async (): Promise<void> => {
-    while (left-- > 0) {
+    while (remaining-- > 0) {
       const outcome = await replica.submit({ kind: 'command', command }, 60_000);
       if (outcome.kind !== 'done') throw new Error(`unexpected command outcome: ${outcome.kind}`);
     }

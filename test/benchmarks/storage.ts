@@ -169,13 +169,13 @@ function show(value: number): string {
 }
 
 /** Runs a measurement in a child process, to isolate its memory use. */
-function inChild<Figures>(part: string): Promise<Figures> {
+function runInChild<Result>(part: string): Promise<Result> {
   const file = fileURLToPath(new URL('storage-child.js', import.meta.url));
   return firstMessageOf(fork(file, [part, mkdtempSync(join(directory, `${part}-`))]), part);
 }
 
 /** Runs the measurements in rounds, reversing their order each time. The first round is a warm-up. */
-async function inTurns(turns: (() => Promise<void>)[]): Promise<void> {
+async function runAlternating(turns: (() => Promise<void>)[]): Promise<void> {
   for (let round = 0; round <= rounds; round++) {
     for (const turn of turns) await turn();
     turns.reverse();
@@ -201,11 +201,11 @@ async function main(): Promise<void> {
           add(name, await store.run()),
     ),
   ];
-  await inTurns(smallTurns);
+  await runAlternating(smallTurns);
   const large = new StoreWriters(16, 64 * 1024);
   await large.open();
   const largeFile = new BareFile('bare-large');
-  await inTurns([
+  await runAlternating([
     async () => add('bare writes', largeFile.sequentialWrites()),
     async () => add('large', await large.run()),
   ]);
@@ -244,13 +244,13 @@ async function main(): Promise<void> {
     `  ${megabytes('large')} MB a second, ${ratio('large', 'bytesPerSecond', 'bare writes').toFixed(2)} of that\n`,
   );
 
-  const history = await inChild<HistoryResults>('history');
+  const history = await runInChild<HistoryResults>('history');
   console.log(
     `a replica that writes ${show(history.historyBytes / 1e6)} MB of log, with a snapshot every ` +
       `${show(history.snapshotBytes / 1e6)} MB\n  at most ${show(history.maxResidentBytes / 1e6)} MB of memory; ` +
       `${show(history.diskBytes / 1e6)} MB on disk at the end; ${show(history.seconds)} s`,
   );
-  const restart = await inChild<RestartResults>('restart');
+  const restart = await runInChild<RestartResults>('restart');
   console.log(
     `a start with ${show(restart.entries)} entries in the log\n  ${show(median(restart.milliseconds))} ms ` +
       'until the replica has started',

@@ -13,7 +13,7 @@ import { repositoryFile } from '../support/process.ts';
 import { cpuMsOf, mainThreadMsOf } from './cpu-time.ts';
 
 /** The command that starts a raftwright member. */
-export const ownStore: readonly string[] = [
+export const raftwrightCommand: readonly string[] = [
   process.execPath,
   repositoryFile('bin/raftwright'),
   'serve',
@@ -61,9 +61,9 @@ export class StoreCluster {
     const ports = await freePorts(2 * size);
     const { tls, flags = [] } = hasTls ? writeCertificate(directory) : {};
     const url = (at: number): string => urlOf(ports[at], tls);
-    const places = Array.from({ length: size }, (_, at) => at);
-    const cluster = places.map((at) => `n${at}=${url(size + at)}`).join();
-    const members = places.map((at) => ({
+    const indices = Array.from({ length: size }, (_, at) => at);
+    const cluster = indices.map((at) => `n${at}=${url(size + at)}`).join();
+    const members = indices.map((at) => ({
       directory: join(directory, `${at}`),
       command: [
         ...program,
@@ -100,7 +100,7 @@ export class StoreCluster {
     }
   }
 
-  get isWhole(): boolean {
+  get isEveryMemberRunning(): boolean {
     return this.#children.every(isRunning);
   }
 
@@ -129,8 +129,8 @@ export class StoreCluster {
   }
 
   /** The mean disk space of a member's directory, or of some paths in it, in bytes. */
-  diskBytes(counts: (path: string) => boolean = () => true): number {
-    const all = this.#members.map(({ directory }) => spaceOf(directory, counts));
+  diskBytes(filter: (path: string) => boolean = () => true): number {
+    const all = this.#members.map(({ directory }) => spaceOf(directory, filter));
     return sum(all) / all.length;
   }
 
@@ -152,8 +152,8 @@ const urlOf = (port: number | undefined, tls: Tls | undefined): string =>
   `${tls ? 'https' : 'http'}://127.0.0.1:${port}`;
 
 /** The allocated blocks of files below a directory. A member may delete files meanwhile. */
-function spaceOf(directory: string, counts: (path: string) => boolean): number {
-  const names = readdirSync(directory, { recursive: true, encoding: 'utf8' }).filter(counts);
+function spaceOf(directory: string, filter: (path: string) => boolean): number {
+  const names = readdirSync(directory, { recursive: true, encoding: 'utf8' }).filter(filter);
   const files = names.map((name) => lstatSync(join(directory, name), { throwIfNoEntry: false }));
   return 512 * sum(files.map((file) => file?.blocks ?? 0));
 }

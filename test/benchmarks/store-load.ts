@@ -7,7 +7,7 @@ import type { StoreCluster } from './store-cluster.ts';
 import type { Sizes, StoreWorkload } from './store-workloads.ts';
 
 /** Requests with a timeout. At a rate of 0, each client sends its next request when the previous one completes. */
-export interface Flood {
+export interface OverloadWorkload {
   readonly name: 'puts' | 'lists' | 'watches';
   readonly sizes: Sizes;
   readonly clients: number;
@@ -17,7 +17,7 @@ export interface Flood {
   readonly watches?: number;
 }
 
-export interface Overload {
+export interface OverloadStats {
   /** Successful operations per second. */
   readonly goodput: number;
   /** How many of the failures were "too many requests". */
@@ -26,8 +26,8 @@ export interface Overload {
   readonly recoveryMs: number;
 }
 
-export type Order =
-  | Flood
+export type LoadRequest =
+  | OverloadWorkload
   | { readonly name: 'leases'; readonly ms: number }
   | { readonly name: 'fill'; readonly seed: number; readonly keys: number; readonly sizes: Sizes }
   | { readonly name: 'empty' }
@@ -40,7 +40,7 @@ export interface Round {
   readonly failures: readonly string[];
   readonly elapsedMs: number;
   /** Set only for overload workloads. */
-  readonly overload?: Overload;
+  readonly overload?: OverloadStats;
 }
 
 export class StoreLoad {
@@ -58,13 +58,13 @@ export class StoreLoad {
   }
 
   /** @throws Error if the store returns a wrong result, or a member exits */
-  async run(order: Order): Promise<Round> {
-    this.#child.stdin.write(`${JSON.stringify(order)}\n`);
+  async run(request: LoadRequest): Promise<Round> {
+    this.#child.stdin.write(`${JSON.stringify(request)}\n`);
     // The Go client would wait forever for a member that has exited.
-    const timer = setInterval(() => this.#cluster.isWhole || this.close(), 1000);
+    const timer = setInterval(() => this.#cluster.isEveryMemberRunning || this.close(), 1000);
     const { done, value } = await this.#lines.next();
     clearInterval(timer);
-    if (done) throw new Error(`the load generator or a member exited during ${order.name}`);
+    if (done) throw new Error(`the load generator or a member exited during ${request.name}`);
     return { waitsMs: [], failures: [], ...JSON.parse(value) };
   }
 

@@ -36,8 +36,8 @@ export interface Result {
   readonly peer: readonly MeasuredRound[];
 }
 
-export const percentile = ({ waitsMs }: Round, share: number): number =>
-  waitsMs.toSorted((a, b) => a - b)[Math.ceil(share * waitsMs.length) - 1] ?? Number.NaN;
+export const percentile = ({ waitsMs }: Round, fraction: number): number =>
+  waitsMs.toSorted((a, b) => a - b)[Math.ceil(fraction * waitsMs.length) - 1] ?? Number.NaN;
 
 /**
  * Takes the median over the rounds, except for peak latency and memory, which are maxima.

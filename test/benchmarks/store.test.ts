@@ -1,11 +1,11 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { excerpt, table } from './benchmark.ts';
+import { summaryTable, table } from './benchmark.ts';
 import { withRun, withSection } from './page.ts';
 import { settle } from './settle.ts';
 import { type MeasuredRound, mainThreadTable, resultTable } from './store-results.ts';
 
-const figures = (
+const roundsOf = (
   waitsMs: readonly number[],
   cpuMs: number,
   failures: string[] = [],
@@ -22,8 +22,8 @@ const figures = (
 
 test('benchmark ratios exceed 1 when raftwright is better, and fixed-rate workloads compare latency', () => {
   const text = resultTable([
-    { name: 'busy', isPaced: false, own: figures([1, 3], 1), peer: figures([5], 4, ['lost']) },
-    { name: 'calm', isPaced: true, own: figures([8], 1), peer: figures([1], 2) },
+    { name: 'busy', isPaced: false, own: roundsOf([1, 3], 1), peer: roundsOf([5], 4, ['lost']) },
+    { name: 'calm', isPaced: true, own: roundsOf([8], 1), peer: roundsOf([1], 2) },
   ]);
   const rows = text.split('\n').slice(2, 5);
   assert.deepEqual(
@@ -38,14 +38,14 @@ test('benchmark ratios exceed 1 when raftwright is better, and fixed-rate worklo
 });
 
 test('benchmark ratios compare only rounds of the same run', () => {
-  const own = [...figures([1], 1), ...figures([1], 10)];
-  const peer = [...figures([1], 2), ...figures([1], 30)];
+  const own = [...roundsOf([1], 1), ...roundsOf([1], 10)];
+  const peer = [...roundsOf([1], 2), ...roundsOf([1], 30)];
   const text = resultTable([{ name: 'busy', isPaced: false, own, peer }]);
   assert.ok(text.includes('| busy | 1.00 | 2.00 to 3.00 |'), text);
 });
 
 test('the benchmark derives its throughput bound from the busiest main thread', () => {
-  const own = figures([1, 1], 1);
+  const own = roundsOf([1, 1], 1);
   const text = mainThreadTable([{ name: 'busy', isPaced: false, own, peer: own }]);
   assert.equal(text.split('\n').at(-1), '| busy | 250 | 4,000 |');
 });
@@ -81,7 +81,7 @@ test('a benchmark summary table has the selected columns, and the whole table is
   ];
   const printed: string[] = [];
   const print = (line: string): void => void printed.push(line);
-  assert.equal(excerpt(rows, ['c', 'a'], print), '| c | a |\n|---|---|\n| 3 | 1 |');
+  assert.equal(summaryTable(rows, ['c', 'a'], print), '| c | a |\n|---|---|\n| 3 | 1 |');
   assert.deepEqual(printed, [table(rows)]);
-  assert.throws(() => excerpt(rows, ['d'], print), /no column "d"/);
+  assert.throws(() => summaryTable(rows, ['d'], print), /no column "d"/);
 });

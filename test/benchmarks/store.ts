@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { type Benchmark, formatNumber, formatRange, median, table } from './benchmark.ts';
 import { findEtcd, type Program } from './go-programs.ts';
 import { settle } from './settle.ts';
-import { ownStore, StoreCluster } from './store-cluster.ts';
+import { raftwrightCommand, StoreCluster } from './store-cluster.ts';
 import { StoreLoad } from './store-load.ts';
 import {
   type MeasuredRound,
@@ -20,7 +20,7 @@ import { type Dataset, datasets, type StoreWorkload } from './store-workloads.ts
 const runs = 3;
 
 /** A 99th percentile needs more operations, so a round at a fixed rate is this many times as long. */
-const pacedLength = 3;
+const pacedRoundFactor = 3;
 
 interface Settings {
   /** The seed for keys and values. */
@@ -42,21 +42,21 @@ interface Fill {
 }
 
 /** A program, with its measurements from all runs. */
-interface Measured extends Program {
+interface MeasuredProgram extends Program {
   readonly fills: Fill[];
   readonly rounds: (MeasuredRound & { readonly workload: StoreWorkload })[];
 }
 
-type Comparison = readonly [own: Measured, peer: Measured];
+type Comparison = readonly [own: MeasuredProgram, peer: MeasuredProgram];
 
-interface Side extends Measured {
+interface RunningStore extends MeasuredProgram {
   readonly cluster: StoreCluster;
   readonly load: StoreLoad;
 }
 
 /** @throws Error if the environment variable is not a positive number */
-function setting(name: string, usual: number): number {
-  const value = Number(process.env[name] || usual);
+function setting(name: string, defaultValue: number): number {
+  const value = Number(process.env[name] || defaultValue);
   if (value > 0 && Number.isFinite(value)) return value;
   throw new Error(`${name} must be a positive number, not ${process.env[name]}`);
 }
@@ -64,7 +64,7 @@ function setting(name: string, usual: number): number {
 const keysOf = ({ keys }: Dataset, { scale }: Settings): number => Math.ceil(keys * scale);
 
 async function fill(
-  { cluster, load, fills }: Side,
+  { cluster, load, fills }: RunningStore,
   dataset: Dataset,
   settings: Settings,
 ): Promise<void> {
@@ -85,7 +85,7 @@ async function fill(
  * CPU time, and does not slow the other store.
  */
 async function runRound(
-  { cluster, load }: Side,
+  { cluster, load }: RunningStore,
   { sizes }: Dataset,
   workload: StoreWorkload,
   ms: number,
@@ -98,8 +98,8 @@ async function runRound(
   return { cpuMs, mainThreadsMs, memoryBytes, ...round };
 }
 
-async function takeTurns(
-  sides: readonly Side[],
+async function runDataset(
+  sides: readonly RunningStore[],
   dataset: Dataset,
   settings: Settings,
 ): Promise<void> {
@@ -109,7 +109,7 @@ async function takeTurns(
     // The first round only warms the members up.
     for (const side of sides) await runRound(side, dataset, workload, roundMs);
     for (const side of sides) {
-      const ms = workload.perSecond ? pacedLength * roundMs : roundMs;
+      const ms = workload.perSecond ? pacedRoundFactor * roundMs : roundMs;
       const round = await runRound(side, dataset, workload, ms);
       side.rounds.push({ ...round, workload });
       const done = `${round.waitsMs.length} in ${formatNumber(round.elapsedMs)} ms, ${round.cpuMs} ms of CPU time`;
@@ -126,7 +126,7 @@ async function takeTurns(
 async function runOnce(programs: Comparison, settings: Settings, hasTls: boolean): Promise<void> {
   const directory = mkdtempSync(join(tmpdir(), 'raftwright-store-'));
   const clusters: StoreCluster[] = [];
-  const sides: Side[] = [];
+  const sides: RunningStore[] = [];
   try {
     for (const [at, program] of programs.entries()) {
       const command = [...program.command, '--quota-backend-bytes', String(2 ** 36)];
@@ -134,7 +134,7 @@ async function runOnce(programs: Comparison, settings: Settings, hasTls: boolean
       clusters.push(cluster);
       sides.push({ ...program, cluster, load: new StoreLoad(cluster) });
     }
-    for (const dataset of datasets) await takeTurns(sides, dataset, settings);
+    for (const dataset of datasets) await runDataset(sides, dataset, settings);
   } finally {
     for (const { load } of sides) load.close();
     for (const cluster of clusters) await cluster.stop();
@@ -144,7 +144,7 @@ async function runOnce(programs: Comparison, settings: Settings, hasTls: boolean
 
 async function compare(settings: Settings, count: number, hasTls: boolean): Promise<Comparison> {
   const programs: Comparison = [
-    { name: 'raftwright', command: ownStore, fills: [], rounds: [] },
+    { name: 'raftwright', command: raftwrightCommand, fills: [], rounds: [] },
     { ...settings.etcd, fills: [], rounds: [] },
   ];
   for (let run = 0; run < count; run++)
@@ -213,7 +213,7 @@ as Kubernetes' objects.
 ${workloadTable(settings)}
 
 Each of ${runs} runs starts new members, and runs the workloads in this order. The stores alternate: a round
-of ${formatNumber(settings.roundMs / 1000, 1)} s warms them up, and a second one is measured. The measured round of *steady* is ${pacedLength} times as long.
+of ${formatNumber(settings.roundMs / 1000, 1)} s warms them up, and a second one is measured. The measured round of *steady* is ${pacedRoundFactor} times as long.
 
 - Ratios show the range over the runs. The longest latency and the memory per member are maxima; the rest are medians.
 - CPU time is per operation, summed over all members. It includes background work until the members are idle,

@@ -5,7 +5,7 @@ import type { WorkloadDefinition } from '../../src/lab/check/workloads/workload-
 import type { FaultKind } from '../../src/lab/model/faults/nemesis.ts';
 import type { HarnessResult } from '../../src/lab/run/harness/harness-options.ts';
 import { repositoryFile } from '../support/process.ts';
-import { type Benchmark, excerpt, formatNumber } from './benchmark.ts';
+import { type Benchmark, formatNumber, summaryTable } from './benchmark.ts';
 import { runOnce } from './harness-run.ts';
 
 const nodes: readonly string[] = ['n0', 'n1', 'n2', 'n3', 'n4'];
@@ -18,7 +18,7 @@ const seed = 18;
 const models: readonly string[] = ['linearizable', 'strict-serializable'];
 
 /** The columns of the summary table. The others appear only in the progress output. */
-const shown = ['workload', 'answerable requests', 'share answered', 'median'];
+const summaryColumns = ['workload', 'answerable requests', 'share answered', 'median'];
 
 export const workloads: Benchmark = {
   name: 'workloads',
@@ -40,7 +40,7 @@ with partitions and kills every ${intervalSeconds} s. The benchmark fails if a h
 strict serializability where it can be checked. One node could make ids alone, but raftwright takes them from the
 log, so a node that is cut off has none.
 
-${excerpt([head, ...rows], shown, print)}`;
+${summaryTable([head, ...rows], summaryColumns, print)}`;
   },
 };
 

@@ -84,23 +84,27 @@ test('ctl get stops reading from the store when stdout is closed', async () => {
 });
 
 test('ctl reports invalid commands and arguments with specific errors', async () => {
-  const refused = async (args: readonly string[], cause: RegExp, expected = 254): Promise<void> => {
+  const expectRejected = async (
+    args: readonly string[],
+    cause: RegExp,
+    expected = 254,
+  ): Promise<void> => {
     const { status, stderr } = await run(program, ['ctl', ...args]);
     assert.match(stderr, cause);
     assert.equal(status, expected);
   };
-  await refused(['gett', 'a'], /unknown command "gett a": use get, put/);
-  await refused(['member'], /use member list, member add/);
-  await refused(['get'], /usage: raftwright ctl get KEY/);
-  await refused(['del', 'a', '--rev', '3'], /unknown flag --rev for del/);
-  await refused(['get', 'a', 'b', '--prefix'], /use only one of/);
-  await refused(['get', 'a', '--user', 'ann'], /--user requires a password/);
-  await refused(
+  await expectRejected(['gett', 'a'], /unknown command "gett a": use get, put/);
+  await expectRejected(['member'], /use member list, member add/);
+  await expectRejected(['get'], /usage: raftwright ctl get KEY/);
+  await expectRejected(['del', 'a', '--rev', '3'], /unknown flag --rev for del/);
+  await expectRejected(['get', 'a', 'b', '--prefix'], /use only one of/);
+  await expectRejected(['get', 'a', '--user', 'ann'], /--user requires a password/);
+  await expectRejected(
     ['member', 'remove', 'n1'],
     /invalid member ID "n1": expected a hex number such as/,
   );
-  await refused(['member', 'add', 'n1'], /member add requires --peer-urls/);
-  await refused(['user', 'add', 'ann'], /user add requires a password/);
+  await expectRejected(['member', 'add', 'n1'], /member add requires --peer-urls/);
+  await expectRejected(['user', 'add', 'ann'], /user add requires a password/);
 });
 
 test('ctl escapes stored control characters on a terminal, but not in a pipe', async () => {

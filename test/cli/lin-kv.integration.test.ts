@@ -200,13 +200,13 @@ test('a node keeps running if its Prometheus target file cannot be written', asy
 });
 
 test('a node keeps running if its metrics port is in use', async () => {
-  const squatter = createServer().listen(0, '127.0.0.1');
-  await new Promise((resolve) => squatter.once('listening', resolve));
-  const address = squatter.address();
+  const portHolder = createServer().listen(0, '127.0.0.1');
+  await new Promise((resolve) => portHolder.once('listening', resolve));
+  const address = portHolder.address();
   const port = typeof address === 'object' ? (address?.port ?? 0) : 0;
   const child = await start([], { RAFTWRIGHT_METRICS_PORT: String(port) });
   await child.until(({ stderr }) => stderr.includes('/metrics'));
-  squatter.close();
+  portHolder.close();
   assert.match(child.stderr, new RegExp(`cannot listen on 127.0.0.1:${port}`));
   const url = /http:\S+/.exec(child.stderr.split('using port')[1] ?? '')?.[0] ?? '';
   assert.equal((await fetch(url)).status, 200);

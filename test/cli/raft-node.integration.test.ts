@@ -32,13 +32,13 @@ function send(child: Child, body: Body, src = 'c1'): void {
 async function start(
   args: readonly string[],
   nodeIds: readonly string[] = ['n0'],
-): Promise<{ readonly child: Child; readonly answer: Body }> {
+): Promise<{ readonly child: Child; readonly reply: Body }> {
   const child = new Child(bin, [...longTimeoutFlags, ...args], {});
   children.push(child);
   const init = { type: 'init', msg_id: 1, node_id: 'n0', node_ids: nodeIds };
   send(child, init, 'c0');
   await child.until(({ lines }) => lines.length > 0);
-  return { child, answer: bodyOf(child.lines[0]) };
+  return { child, reply: bodyOf(child.lines[0]) };
 }
 
 function bodyOf(line: string | undefined): Body {
@@ -47,15 +47,15 @@ function bodyOf(line: string | undefined): Body {
 
 /** Sends requests to a single-node cluster one at a time, and returns the replies. */
 async function ask(child: Child, ...bodies: readonly Body[]): Promise<Body[]> {
-  const answers: Body[] = [];
+  const replies: Body[] = [];
   for (const body of bodies) {
     const before = child.lines.length;
     send(child, { msg_id: 100 + before, ...body });
     await child.until(({ lines }) => lines.length > before);
-    const { in_reply_to: _, ...answer } = bodyOf(child.lines.at(-1));
-    answers.push(answer as Body);
+    const { in_reply_to: _, ...reply } = bodyOf(child.lines.at(-1));
+    replies.push(reply as Body);
   }
-  return answers;
+  return replies;
 }
 
 async function kill(child: Child): Promise<void> {
@@ -131,8 +131,8 @@ test('a killed raft-node recovers its state after a restart', async (t) => {
   const args = ['--machine', 'kafka', '--data-dir', directory(t)];
   const { child: first } = await start(args);
   const sendOne = { type: 'send', key: 'a', msg: { x: 1 } };
-  const answers = await ask(first, sendOne, sendOne, { type: 'commit_offsets', offsets: { a: 1 } });
-  assert.deepEqual(answers.at(-1), { type: 'commit_offsets_ok' });
+  const replies = await ask(first, sendOne, sendOne, { type: 'commit_offsets', offsets: { a: 1 } });
+  assert.deepEqual(replies.at(-1), { type: 'commit_offsets_ok' });
   await kill(first);
   const { child: second } = await start(args);
   assert.deepEqual(
@@ -184,16 +184,16 @@ test('raft-node rejects a data directory created for another workload and leaves
   await kill(counter);
   // Another workload with the same state machine, a different machine, and lin-kv, whose name is implicit.
   for (const other of ['g-counter', 'kafka', 'lin-kv']) {
-    const { child, answer } = await nodeOf(other);
-    assert.deepEqual([answer.type, answer['code']], ['error', 13], other);
-    const own = other === 'lin-kv' ? 'n0' : `n0, machine ${other}`;
+    const { child, reply } = await nodeOf(other);
+    assert.deepEqual([reply.type, reply['code']], ['error', 13], other);
+    const clusterName = other === 'lin-kv' ? 'n0' : `n0, machine ${other}`;
     assert.ok(
-      String(answer['text']).includes(
+      String(reply['text']).includes(
         `directory belongs to node n0 of the cluster n0, machine pn-counter, but this is node n0 ` +
-          `of the cluster ${own}. Nothing was changed. Use a separate directory for each ` +
+          `of the cluster ${clusterName}. Nothing was changed. Use a separate directory for each ` +
           'node and state machine.',
       ),
-      String(answer['text']),
+      String(reply['text']),
     );
     await kill(child);
   }
@@ -213,9 +213,9 @@ test('a lin-kv data directory records no workload name, and nodes of other workl
   await linKv.until(({ lines }) => lines.length > 0);
   await ask(linKv, { type: 'write', key: 1, value: 2 });
   await kill(linKv);
-  const { answer } = await start(['--machine', 'g-set', '--data-dir', dataDir]);
+  const { reply } = await start(['--machine', 'g-set', '--data-dir', dataDir]);
   assert.match(
-    String(answer['text']),
+    String(reply['text']),
     /cluster n0, but this is node n0 of the cluster n0, machine g-set/,
   );
   const { child } = await start(['--machine', 'lin-kv', '--data-dir', dataDir]);

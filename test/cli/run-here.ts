@@ -2,34 +2,34 @@
 
 import { exitStatus, UsageError } from '../../src/cli/exit-status.ts';
 
-/** Like `runHere`, but returns the result in the form of a finished process. */
-export function ranHere(...run: Parameters<typeof runHere>): {
+/** Like `runInProcess`, but returns the result in the form of a finished process. */
+export function runLikeProcess(...run: Parameters<typeof runInProcess>): {
   readonly status: number;
   readonly out: string;
   readonly err: string;
 } {
-  const { status, said } = runHere(...run);
-  const isRefused = status === exitStatus.usage;
-  return { status, out: isRefused ? '' : said, err: isRefused ? said : '' };
+  const { status, output } = runInProcess(...run);
+  const isUsageError = status === exitStatus.usage;
+  return { status, out: isUsageError ? '' : output, err: isUsageError ? output : '' };
 }
 
 /** Returns the command's output, or the message of its error. */
-export function runHere(
+export function runInProcess(
   command: (args: readonly string[]) => number,
   ...args: readonly string[]
-): { readonly status: number; readonly said: string } {
+): { readonly status: number; readonly output: string } {
   const { write } = process.stdout;
-  let said = '';
+  let output = '';
   process.stdout.write = (text: string | Uint8Array): boolean => {
-    said += String(text);
+    output += String(text);
     return true;
   };
   try {
     const status = command(args);
-    return { status, said };
+    return { status, output };
   } catch (error) {
     if (!(error instanceof UsageError)) throw error;
-    return { status: exitStatus.usage, said: error.message };
+    return { status: exitStatus.usage, output: error.message };
   } finally {
     process.stdout.write = write;
   }

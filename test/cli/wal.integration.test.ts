@@ -28,7 +28,7 @@ function wal(...args: readonly string[]): CommandResult {
   return { status, out: stdout, err: stderr };
 }
 
-function temporary(t: TestContext): string {
+function tempDirectory(t: TestContext): string {
   const path = mkdtempSync(join(tmpdir(), 'raftwright-wal-'));
   t.after(() => rmSync(path, { recursive: true, force: true }));
   return path;
@@ -75,7 +75,10 @@ function filesIn(path: string): { readonly [name: string]: string } {
 }
 
 /** The file and offset of an entry's command. */
-function placeOf(path: string, index: number): { readonly file: string; readonly offset: number } {
+function locationOf(
+  path: string,
+  index: number,
+): { readonly file: string; readonly offset: number } {
   for (const name of readdirSync(path).filter((name) => name.endsWith('.wal'))) {
     const offset = readFileSync(join(path, name), 'latin1').indexOf(`"k${index}"`);
     if (offset !== -1) return { file: join(path, name), offset };
@@ -84,7 +87,7 @@ function placeOf(path: string, index: number): { readonly file: string; readonly
 }
 
 test('wal inspect prints the owner, the hard state and a summary of each file', async (t) => {
-  const path = join(temporary(t), 'n1');
+  const path = join(tempDirectory(t), 'n1');
   await writeStore(path);
   const { status, out, err } = wal('inspect', path);
   assert.equal(status, 0, err);
@@ -94,7 +97,7 @@ test('wal inspect prints the owner, the hard state and a summary of each file', 
 });
 
 test('wal inspect --records prints each record with control characters escaped', async (t) => {
-  const path = join(temporary(t), 'n1');
+  const path = join(tempDirectory(t), 'n1');
   await writeStore(path);
   const { out } = wal('inspect', path, '--records');
   assert.match(out, /^0000000001\.wal +0 {2}#1 {2}begins segment 1 of node n1: term 0, no vote/m);
@@ -106,7 +109,7 @@ test('wal inspect --records prints each record with control characters escaped',
 });
 
 test('wal inspect --json prints one object per line', async (t) => {
-  const path = join(temporary(t), 'n1');
+  const path = join(tempDirectory(t), 'n1');
   await writeStore(path);
   const { out } = wal('inspect', path, '--json', '--records');
   const values = out
@@ -126,9 +129,9 @@ test('wal inspect --json prints one object per line', async (t) => {
 });
 
 test('wal verify reports a torn write as harmless and does not remove it', async (t) => {
-  const path = join(temporary(t), 'n1');
+  const path = join(tempDirectory(t), 'n1');
   await writeStore(path);
-  const { file, offset } = placeOf(path, 12);
+  const { file, offset } = locationOf(path, 12);
   writeFileSync(file, readFileSync(file).fill(0, offset + 3));
   const before = filesIn(path);
   const { status, out } = wal('verify', path);
@@ -140,9 +143,9 @@ test('wal verify reports a torn write as harmless and does not remove it', async
 });
 
 test('wal verify reports the location of corruption, the readable records and recovery advice', async (t) => {
-  const path = join(temporary(t), 'n1');
+  const path = join(tempDirectory(t), 'n1');
   await writeStore(path);
-  const { file, offset } = placeOf(path, 3);
+  const { file, offset } = locationOf(path, 3);
   corruptByte(file, offset);
   const before = filesIn(path);
   const { status, out } = wal('verify', path);
@@ -157,19 +160,19 @@ test('wal verify reports the location of corruption, the readable records and re
 });
 
 test('wal repair is a dry run by default; with --yes it repairs and keeps the original files', async (t) => {
-  const path = join(temporary(t), 'n1');
+  const path = join(tempDirectory(t), 'n1');
   await writeStore(path);
-  const { file, offset } = placeOf(path, 3);
+  const { file, offset } = locationOf(path, 3);
   corruptByte(file, offset);
   const before = filesIn(path);
 
-  const asked = wal('repair', path);
-  assert.equal(asked.status, 1);
-  assert.match(asked.out, /truncate the log at 0000000001\.wal, byte \d+$/m);
-  assert.match(asked.out, /^ {2}every entry after 2; 4 to 12 are readable, but cannot be kept$/m);
-  assert.match(asked.out, /no vote: term 2, vote for n3 is the latest hard state, and is kept/);
+  const dryRun = wal('repair', path);
+  assert.equal(dryRun.status, 1);
+  assert.match(dryRun.out, /truncate the log at 0000000001\.wal, byte \d+$/m);
+  assert.match(dryRun.out, /^ {2}every entry after 2; 4 to 12 are readable, but cannot be kept$/m);
+  assert.match(dryRun.out, /no vote: term 2, vote for n3 is the latest hard state, and is kept/);
   assert.match(
-    asked.out,
+    dryRun.out,
     /Nothing was changed\. To apply the repair: raftwright wal repair .* --yes/,
   );
   assert.deepEqual(filesIn(path), before);
@@ -192,14 +195,14 @@ test('wal repair is a dry run by default; with --yes it repairs and keeps the or
 });
 
 test('wal can inspect a store that is in use, but refuses to repair it', async (t) => {
-  const path = join(temporary(t), 'n1');
+  const path = join(tempDirectory(t), 'n1');
   await writeStore(path);
   const store = storeIn(path);
   await store.load();
-  const seen = wal('verify', path);
-  assert.equal(seen.status, 0);
-  assert.match(seen.err, new RegExp(`is in use by process ${process.pid}; `));
-  const { file, offset } = placeOf(path, 3);
+  const verified = wal('verify', path);
+  assert.equal(verified.status, 0);
+  assert.match(verified.err, new RegExp(`is in use by process ${process.pid}; `));
+  const { file, offset } = locationOf(path, 3);
   corruptByte(file, offset);
   for (const flags of [[], ['--yes']]) {
     const { status, out, err } = wal('repair', path, ...flags);
@@ -211,7 +214,7 @@ test('wal can inspect a store that is in use, but refuses to repair it', async (
 });
 
 test('wal rejects a path that is not a data directory and suggests its subdirectories', async (t) => {
-  const path = temporary(t);
+  const path = tempDirectory(t);
   writeFileSync(join(path, 'file'), '');
   mkdirSync(join(path, 'empty'));
   mkdirSync(join(path, 'cluster'));

@@ -22,32 +22,33 @@ function isolated(script: string, program = '') {
   });
 }
 
-const needing = (script: string) => ({
+const requiresScript = (script: string) => ({
   skip: isolated(script).status !== 0 && 'it needs root, ip and loop devices',
 });
 
-const names = `
+const resolverSetup = `
   printf 'nameserver 127.0.0.1\\nsearch other test\\noptions timeout:30 attempts:5\\n' >../resolv.conf
   printf '127.0.0.8 old # listed\\n127.0.0.9 first listed\\n' >../hosts
   for file in resolv.conf hosts; do mount --bind ../$file /etc/$file; done`;
 
 test(
   'hanging system lookups do not block name resolution via DNS or /etc/hosts, or the store client',
-  needing(names),
+  requiresScript(resolverSetup),
   () => {
-    const { stdout, stderr } = isolated(`${names}; "$@" || true`, 'silent-names');
+    const { stdout, stderr } = isolated(`${resolverSetup}; "$@" || true`, 'silent-names');
     assert.equal(stdout, '127.0.0.1,127.0.0.1,127.0.0.9,v', stderr);
   },
 );
 
-const volume = 'mkdir side; truncate -s 200M image; mkfs.ext4 -q image; mount -o loop image side';
+const volumeSetup =
+  'mkdir side; truncate -s 200M image; mkfs.ext4 -q image; mount -o loop image side';
 
 test(
   'members start, serve and stop while their backup and log volume is frozen, and write to it once it thaws',
-  needing(volume),
+  requiresScript(volumeSetup),
   () => {
     // A process that waits for a frozen volume cannot be killed, so the shell must thaw it.
-    const script = `${volume}
+    const script = `${volumeSetup}
     trap 'fsfreeze --unfreeze side 2>/dev/null || true' EXIT
     (sleep ${hangMs / 1000}; exit 1) & "$@" & wait -n`;
     const { status, stderr } = isolated(script, 'frozen-volume');

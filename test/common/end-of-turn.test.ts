@@ -12,23 +12,23 @@ import {
 
 function setUp() {
   const done: string[] = [];
-  const note = (name: string) => (): void => void done.push(name);
+  const record = (name: string) => (): void => void done.push(name);
   const turn = async (): Promise<string[]> => {
     await setImmediate();
     return done.splice(0);
   };
-  return { done, note, turn };
+  return { done, note: record, turn };
 }
 
 test('end of turn: work added to a later phase runs in the same event loop turn', async () => {
-  const { done, note, turn } = setUp();
-  writePhase.add(note('ready answer'));
+  const { done, note: record, turn } = setUp();
+  writePhase.add(record('ready answer'));
   groupingPhase.add(() => {
     done.push('group');
     effectsPhase.add(() => {
       done.push('work');
-      writePhase.add(note('message'));
-      void Promise.resolve().then(() => writePhase.add(note('answer')));
+      writePhase.add(record('message'));
+      void Promise.resolve().then(() => writePhase.add(record('answer')));
     });
   });
   assert.deepEqual(done, []);
@@ -38,10 +38,10 @@ test('end of turn: work added to a later phase runs in the same event loop turn'
 test('end of turn: work added to the running phase waits for the next event loop turn', async () => {
   for (const phase of [groupingPhase, effectsPhase, writePhase]) {
     const { done, turn } = setUp();
-    let left = 5;
+    let remaining = 5;
     const again = (): void => {
       done.push('again');
-      if (--left > 0) phase.add(again);
+      if (--remaining > 0) phase.add(again);
     };
     phase.add(again);
     let calls = (await turn()).length;
@@ -52,11 +52,11 @@ test('end of turn: work added to the running phase waits for the next event loop
 });
 
 test('deferToWritePhase defers a write to the end of the turn only if other work is scheduled', async () => {
-  const { done, note, turn } = setUp();
+  const { done, note: record, turn } = setUp();
   const atOnce = (write: () => void): void => write();
-  deferToWritePhase(note('alone'), atOnce);
-  effectsPhase.add(note('work'));
-  deferToWritePhase(note('together'), atOnce);
+  deferToWritePhase(record('alone'), atOnce);
+  effectsPhase.add(record('work'));
+  deferToWritePhase(record('together'), atOnce);
   assert.deepEqual(done, ['alone']);
   assert.deepEqual(await turn(), ['alone', 'together', 'work']);
 });

@@ -10,7 +10,7 @@ import { startStore } from '../../src/store/embedded/index.ts';
 import { hangMs, repositoryFile } from '../support/process.ts';
 
 const [, , root = ''] = process.argv;
-const side = `${root}/side`;
+const frozenVolume = `${root}/side`;
 const textOf = (path: string): string => readFileSync(path, { encoding: 'utf8', flag: 'a+' });
 
 async function until(text: () => string, pattern: RegExp): Promise<void> {
@@ -18,11 +18,11 @@ async function until(text: () => string, pattern: RegExp): Promise<void> {
 }
 
 let logged = '';
-const start = (name: string, auditAt = side) =>
+const start = (name: string, auditAt = frozenVolume) =>
   startStore({
     directory: `${root}/${name}`,
     timeoutMs: hangMs,
-    backups: { directory: `${side}/backups-${name}`, intervalMs: 200 },
+    backups: { directory: `${frozenVolume}/backups-${name}`, intervalMs: 200 },
     flags: [`--audit-log=${auditAt}/audit-${name}`, '--log-level=info'],
     log: (line) => {
       logged += `${name} ${JSON.stringify(line)}\n`;
@@ -30,10 +30,10 @@ const start = (name: string, auditAt = side) =>
   });
 
 const stores = await Promise.all([...[...'abcd'].map((it) => start(it)), start('well', root)]);
-const stderr = openSync(`${side}/stderr`, 'a');
-execFileSync('fsfreeze', ['--freeze', side]);
+const stderr = openSync(`${frozenVolume}/stderr`, 'a');
+execFileSync('fsfreeze', ['--freeze', frozenVolume]);
 
-const flags = [`--data-dir=${root}/own`, `--log-outputs=stderr,${side}/log,${root}/log`];
+const flags = [`--data-dir=${root}/own`, `--log-outputs=stderr,${frozenVolume}/log,${root}/log`];
 const child = spawn(repositoryFile('bin/raftwright'), ['serve', ...flags], {
   stdio: ['ignore', 'ignore', stderr],
 });
@@ -49,11 +49,11 @@ await using again = await start('a');
 assert.equal(await again.client.get('last'), 'v');
 
 logged = '';
-execFileSync('fsfreeze', ['--unfreeze', side]);
+execFileSync('fsfreeze', ['--unfreeze', frozenVolume]);
 await until(() => logged, /^late .*a problem has ended.*the audit log/m);
 await until(() => logged, /^late .*saved a backup/m);
-await until(() => textOf(`${side}/audit-late`), /first.*last/s);
+await until(() => textOf(`${frozenVolume}/audit-late`), /first.*last/s);
 for (const file of ['stderr', 'log'])
-  await until(() => textOf(`${side}/${file}`), /starting a member.*a problem has ended/s);
+  await until(() => textOf(`${frozenVolume}/${file}`), /starting a member.*a problem has ended/s);
 child.kill();
 await Promise.all([once(child, 'exit'), ...stores.map((store) => store.stop())]);

@@ -12,8 +12,8 @@ const read = (hex: string, end?: number): number =>
   readLeb128({ bytes: Buffer.from(hex, 'hex'), at: 0 }, end);
 
 test('LEB128 encodes seven bits per byte, least significant first', () => {
-  const forms = { '00': 0, '7f': 127, '8001': 128, e58e26: 624_485, '8080808010': 2 ** 32 };
-  for (const [hex, value] of Object.entries({ ...forms, ffffffffffffff0f: 2 ** 53 - 1 })) {
+  const encodings = { '00': 0, '7f': 127, '8001': 128, e58e26: 624_485, '8080808010': 2 ** 32 };
+  for (const [hex, value] of Object.entries({ ...encodings, ffffffffffffff0f: 2 ** 53 - 1 })) {
     const bytes = Buffer.alloc(10);
     assert.equal(bytes.toString('hex', 0, writeLeb128(bytes, 0, value)), hex);
     assert.equal(leb128Bytes(value), hex.length / 2);

@@ -20,7 +20,7 @@ const known: OptionKinds<Options> = {
   onHalted: 'function',
 };
 
-const check = (given: object): void => checkOptionTypes<Options>('start', given, known);
+const check = (options: object): void => checkOptionTypes<Options>('start', options, known);
 
 const misspelt: readonly [given: object, meant: string][] = [
   [{ timeoutMS: 1 }, 'timeoutMs'],
@@ -34,10 +34,10 @@ const misspelt: readonly [given: object, meant: string][] = [
 ];
 
 test('a misspelt option is rejected with a suggestion', () => {
-  for (const [given, meant] of misspelt) {
-    assert.throws(() => check(given), {
+  for (const [options, suggestion] of misspelt) {
+    assert.throws(() => check(options), {
       name: 'TypeError',
-      message: `start: unknown option ${Object.keys(given)[0]}: did you mean ${meant}?`,
+      message: `start: unknown option ${Object.keys(options)[0]}: did you mean ${suggestion}?`,
     });
   }
 });
@@ -58,13 +58,14 @@ test('option validation ignores properties that resemble no known option', () =>
     { timeoutMs: undefined },
     { cluster: null },
   ];
-  for (const given of harmless) assert.doesNotThrow(() => check(given), JSON.stringify(given));
+  for (const options of harmless)
+    assert.doesNotThrow(() => check(options), JSON.stringify(options));
 });
 
 test('an option of the wrong type is rejected, and the error shows its value', () => {
-  const message = (given: object): string => {
+  const message = (options: object): string => {
     try {
-      check(given);
+      check(options);
     } catch (error) {
       return (error as Error).message;
     }

@@ -7,9 +7,9 @@ import { isDiskFull } from '../../src/persistence/disk.ts';
 import { quotaError } from './quota-error.ts';
 
 test('an exceeded quota is recognized by its errno, also as the cause of an error', () => {
-  const ofSynchronousCall = Object.assign(quotaError('write'), { code: 'UNKNOWN' });
+  const syncCallError = Object.assign(quotaError('write'), { code: 'UNKNOWN' });
   const wrapped = new Error('it cannot be saved', { cause: quotaError('fsync') });
-  for (const error of [quotaError('write'), ofSynchronousCall, wrapped]) {
+  for (const error of [quotaError('write'), syncCallError, wrapped]) {
     assert.equal(systemCodeOf(error), 'EDQUOT');
     assert.ok(isDiskFull(error));
     assert.match(systemRemedy(error) ?? '', /raise the disk quota/);
@@ -23,17 +23,17 @@ test('an unnamed errno other than EDQUOT does not count as a full disk', () => {
 
 test('error messages include the errno name even if libuv does not know it', () => {
   const error = quotaError('write');
-  const ofSynchronousCall = Object.assign(quotaError('write'), {
+  const syncCallError = Object.assign(quotaError('write'), {
     code: 'UNKNOWN',
     message: 'UNKNOWN: unknown error, write',
   });
   const wrapped = new Error(error.message, { cause: error });
-  for (const each of [error, ofSynchronousCall, wrapped]) {
+  for (const each of [error, syncCallError, wrapped]) {
     assert.equal(messageOf(each), 'EDQUOT: disk quota exceeded, write');
   }
   assert.match(stackOf(error), /^Error: EDQUOT: disk quota exceeded, write\n +at /);
 
-  const stale = Object.assign(ofSynchronousCall, { errno: -constants.errno.ESTALE });
+  const stale = Object.assign(syncCallError, { errno: -constants.errno.ESTALE });
   assert.equal(messageOf(stale), 'ESTALE: stale file handle, write');
   assert.match(systemRemedy(stale) ?? '', /file server/);
 });

@@ -20,7 +20,7 @@ function fileOf(bytes: Buffer | string): string {
 const text = '{:value "é"}\n{:value 2}\n';
 const bigEndian = (of: string): Buffer => Buffer.from(of, 'utf16le').swap16();
 
-const forms: readonly (readonly [how: string, bytes: Buffer])[] = [
+const encodings: readonly (readonly [how: string, bytes: Buffer])[] = [
   ['plain UTF-8', Buffer.from(text)],
   ['with a byte order mark', Buffer.from(`\uFEFF${text}`)],
   ['with CRLF line endings', Buffer.from(text.replaceAll('\n', '\r\n'))],
@@ -34,14 +34,14 @@ const forms: readonly (readonly [how: string, bytes: Buffer])[] = [
 ];
 
 test('readTextFile returns the same text for every encoding, line ending and compression', () => {
-  for (const [how, bytes] of forms) assert.equal(readTextFile(fileOf(bytes)), text, how);
+  for (const [how, bytes] of encodings) assert.equal(readTextFile(fileOf(bytes)), text, how);
   assert.equal(readTextFile(fileOf('')), '');
 });
 
 test('readTextChunks returns the same text as readTextFile, except for line endings', () => {
   const long = 'é\n'.repeat(300_000);
   assert.equal([...readTextChunks(fileOf(`\uFEFF${long}`))].join(''), long);
-  for (const [how, bytes] of forms) {
+  for (const [how, bytes] of encodings) {
     const read = [...readTextChunks(fileOf(bytes))].join('');
     assert.equal(read.replaceAll(/\r\n?/g, '\n'), text, how);
   }

@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { Machine } from '../../src/lab/simulate/identity/site.ts';
-import { admissionStatusOf, byRole, identityOf, Scenario, votersAt, wipe } from './scenario.ts';
+import { admissionStatusOf, byRole, clusterIdOf, Scenario, votersAt, wipe } from './scenario.ts';
 
 const connection = { isOutgoing: true, tell() {}, refuse() {}, onOpen() {} };
 
@@ -13,18 +13,18 @@ const handshakeOf = ({ process }: Machine): string =>
 test('clusters with the same member names get distinct, stable cluster IDs', async () => {
   const scenario = new Scenario();
   const [a, b] = [await scenario.cluster('a'), await scenario.cluster('b')];
-  const ids = (): number => new Set([...a, ...b].map(identityOf)).size;
-  const before = identityOf(a[0]);
+  const ids = (): number => new Set([...a, ...b].map(clusterIdOf)).size;
+  const before = clusterIdOf(a[0]);
   assert.equal(ids(), 2);
   scenario.stop(...a);
   await scenario.start(...a);
   assert.equal(ids(), 2);
-  assert.equal(identityOf(a[0]), before);
+  assert.equal(clusterIdOf(a[0]), before);
 });
 
 test('a majority of the initial members bootstraps a cluster, but a single node does not', async () => {
   const scenario = new Scenario();
-  const [, n2, n3] = scenario.site();
+  const [, n2, n3] = scenario.createThreeHosts();
   await scenario.start(n3);
   assert.equal(admissionStatusOf(n3), 'founding');
   await scenario.start(n2);
@@ -33,7 +33,7 @@ test('a majority of the initial members bootstraps a cluster, but a single node 
 
 test('a member that starts after bootstrap is admitted only once a majority has recorded its directory ID', async () => {
   const scenario = new Scenario();
-  const [n1, n2, n3] = scenario.site();
+  const [n1, n2, n3] = scenario.createThreeHosts();
   await scenario.start(n1, n2);
   scenario.stop(n2);
   await scenario.start(n3);
@@ -47,7 +47,7 @@ test('a member that starts after bootstrap is admitted only once a majority has 
 
 test('two of five members cannot admit a new data directory, even if one of them is the leader', async () => {
   const scenario = new Scenario();
-  const [n1, n2, n3, n4] = scenario.five();
+  const [n1, n2, n3, n4] = scenario.createFiveHosts();
   await scenario.start(n1, n2, n3);
   // The leader does not step down immediately after it loses its quorum.
   scenario.stop(byRole([n1, n2, n3])[1]);
@@ -58,7 +58,7 @@ test('two of five members cannot admit a new data directory, even if one of them
 test('initial members that crash at any point during bootstrap still form exactly one cluster', async () => {
   for (let atMs = 0; atMs < 24; atMs++) {
     const scenario = new Scenario();
-    const machines = scenario.site();
+    const machines = scenario.createThreeHosts();
     for (const machine of machines) machine.start();
     await scenario.clock.advance(atMs);
     scenario.stop(machines[atMs % 2] ?? assert.fail());
@@ -69,7 +69,7 @@ test('initial members that crash at any point during bootstrap still form exactl
       ['admitted', 'admitted', 'admitted'],
       `${atMs} ms`,
     );
-    assert.equal(new Set(machines.map(identityOf)).size, 1);
+    assert.equal(new Set(machines.map(clusterIdOf)).size, 1);
   }
 });
 
@@ -87,11 +87,11 @@ test('a peer address that points to another cluster disrupts neither cluster', a
 
 test('a member of another cluster is rejected with a message that names both cluster IDs', async () => {
   const scenario = new Scenario();
-  const [[own], [, foreignNode]] = [await scenario.cluster('a'), await scenario.cluster('b')];
+  const [[localNode], [, foreignNode]] = [await scenario.cluster('a'), await scenario.cluster('b')];
   assert.throws(
-    () => own.process?.guard.watch('n2', connection).hear(handshakeOf(foreignNode)),
+    () => localNode.process?.guard.watch('n2', connection).hear(handshakeOf(foreignNode)),
     new RegExp(
-      `n2 belongs to the cluster ${identityOf(foreignNode)}, and n1 to ${identityOf(own)}`,
+      `n2 belongs to the cluster ${clusterIdOf(foreignNode)}, and n1 to ${clusterIdOf(localNode)}`,
     ),
   );
 });
@@ -99,29 +99,29 @@ test('a member of another cluster is rejected with a message that names both clu
 test('a node without data reports a conflict if peers from two different clusters use the same member name', async () => {
   const scenario = new Scenario();
   const [a, b] = [await scenario.cluster('a'), await scenario.cluster('b')];
-  const greetings = [a[1], b[1]].map(handshakeOf);
+  const handshakes = [a[1], b[1]].map(handshakeOf);
   scenario.stop(...a);
   wipe(a[0]);
   await scenario.start(a[0]);
   assert.throws(() => {
-    for (const greeting of greetings) a[0].process?.guard.watch('n2', connection).hear(greeting);
+    for (const handshake of handshakes) a[0].process?.guard.watch('n2', connection).hear(handshake);
   }, /goes by the name n2: correct the address that connects the clusters \w+ and \w+/);
 });
 
 test('an empty node does not join a cluster from which it has only inbound connections', async () => {
   const scenario = new Scenario();
-  const [b1, b2, b3] = scenario.site('b');
+  const [b1, b2, b3] = scenario.createThreeHosts('b');
   await scenario.start(b1, b2);
-  const [, , a3] = scenario.site('a');
+  const [, , a3] = scenario.createThreeHosts('a');
   a3.mayRejoin = true;
   scenario.hosts.redirect(b3.address, a3.address);
   await scenario.start(a3);
-  assert.equal(identityOf(a3), undefined);
+  assert.equal(clusterIdOf(a3), undefined);
 });
 
 test('the only initial member of a grown cluster does not bootstrap a second cluster after it is wiped', async () => {
   const scenario = new Scenario();
-  const machines = scenario.site();
+  const machines = scenario.createThreeHosts();
   const [n1, n2, n3] = machines;
   for (const machine of machines) machine.initialMembers = ['n1'];
   await scenario.start(...machines);

@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { bindingOf } from '../../src/identity/index.ts';
-import { admissionStatusOf, byRole, identityOf, Scenario, votersAt, wipe } from './scenario.ts';
+import { admissionStatusOf, byRole, clusterIdOf, Scenario, votersAt, wipe } from './scenario.ts';
 
 test('a wiped member that starts first cannot cause the loss of an acknowledged write', async () => {
   const scenario = new Scenario();
@@ -38,7 +38,7 @@ test('two wiped members that have bootstrapped a new cluster reject the third me
   await scenario.start(n2, n3);
   assert.ok(await scenario.write(n2, 'new'));
   await scenario.start(n1);
-  assert.notEqual(identityOf(n1), identityOf(n2));
+  assert.notEqual(clusterIdOf(n1), clusterIdOf(n2));
   assert.equal(admissionStatusOf(n1), 'admitted', 'n1 is still admitted to its original cluster');
   assert.equal(await scenario.read(n1), null);
   assert.equal(await scenario.read(n3), 'new');
@@ -87,17 +87,17 @@ test('members that made progress on rolled-back data directories stay isolated f
     const scenario = new Scenario();
     const machines = await scenario.cluster();
     scenario.stop(...machines);
-    const [keeper, n2, n3] = machines;
+    const [upToDate, n2, n3] = machines;
     const copies = [n2.copyDisk(), n3.copyDisk()] as const;
     await scenario.start(...machines);
-    for (let at = 0; at < lostWrites; at++) assert.ok(await scenario.write(keeper, 'kept'));
+    for (let at = 0; at < lostWrites; at++) assert.ok(await scenario.write(upToDate, 'kept'));
     await scenario.clock.advance(1000);
     scenario.stop(...machines);
     [n2.disk, n3.disk] = copies;
     await scenario.start(n2, n3);
     for (let at = 0; at < 3; at++) assert.ok(await scenario.write(n2, 'new'));
-    await scenario.start(keeper);
-    assert.equal(await scenario.read(keeper), null);
+    await scenario.start(upToDate);
+    assert.equal(await scenario.read(upToDate), null);
     assert.equal(await scenario.read(n3), 'first-a new new new');
   }
 });
@@ -163,7 +163,7 @@ test("a member's previous incarnation is rejected if it returns after being repl
 
 test('a rejoining initial member does not elect itself using the first configuration in its log', async () => {
   const scenario = new Scenario();
-  const machines = scenario.site();
+  const machines = scenario.createThreeHosts();
   const [n1, n2] = machines;
   for (const machine of machines) machine.initialMembers = ['n1'];
   await scenario.start(...machines);

@@ -10,7 +10,7 @@ import {
 } from '../../src/identity/index.ts';
 import { mountDisk } from '../../src/lab/model/disk/mounted-disk.ts';
 import type { Machine } from '../../src/lab/simulate/identity/site.ts';
-import { admissionStatusOf, byRole, identityOf, leaderOf, Scenario, wipe } from './scenario.ts';
+import { admissionStatusOf, byRole, clusterIdOf, leaderOf, Scenario, wipe } from './scenario.ts';
 
 /** Starts a repair request on a running node. The approval is appended to the returned array. */
 function requestRepair({ process }: Machine): RepairApproval[] {
@@ -67,7 +67,7 @@ test('a corrupt follower keeps voting, and gets no approval to replace its files
   await scenario.start(other);
   assert.deepEqual(
     approvals.map(({ cluster }) => cluster.id),
-    [identityOf(leader)],
+    [clusterIdOf(leader)],
   );
 });
 
@@ -104,7 +104,7 @@ test("a removed member's repair request is not approved, so it cannot rejoin by 
 test('repairs of two corrupt members are approved in a five-node cluster, but not in a three-node one', async () => {
   for (const count of [3, 5]) {
     const scenario = new Scenario();
-    const machines = count === 3 ? scenario.site() : scenario.five();
+    const machines = count === 3 ? scenario.createThreeHosts() : scenario.createFiveHosts();
     await scenario.start(...machines);
     const followers = machines.filter((machine) => machine !== leaderOf(machines));
     const approvals = followers.slice(0, 2).map(requestRepair);
@@ -134,7 +134,7 @@ test('a node too corrupt to start gets repair approval if its cluster record or 
     { identity: null, cluster },
   ]) {
     const { approval } = await requestRepairOffline(scenario, damaged, survivingIdentity);
-    assert.equal(approval?.cluster.id, identityOf(leader));
+    assert.equal(approval?.cluster.id, clusterIdOf(leader));
   }
 });
 

@@ -19,17 +19,17 @@ export class Scenario implements World {
   readonly onHalted: World['onHalted'] = (_, reason) => assert.fail(reason);
 
   /** Creates three simulated hosts, without starting their nodes. */
-  site(name = 'a'): [Machine, Machine, Machine] {
+  createThreeHosts(name = 'a'): [Machine, Machine, Machine] {
     return createSite(this, name, 3) as [Machine, Machine, Machine];
   }
 
-  five(): [Machine, Machine, Machine, Machine, Machine] {
+  createFiveHosts(): [Machine, Machine, Machine, Machine, Machine] {
     return createSite(this, 'a', 5) as [Machine, Machine, Machine, Machine, Machine];
   }
 
   /** Creates three simulated hosts that have bootstrapped a cluster and written the value `first-<name>`. */
   async cluster(name = 'a'): Promise<[Machine, Machine, Machine]> {
-    const machines = this.site(name);
+    const machines = this.createThreeHosts(name);
     await this.start(...machines);
     assert.ok(await this.write(machines[0], `first-${name}`));
     await this.clock.advance(1000);
@@ -55,30 +55,32 @@ export class Scenario implements World {
 
   /** Returns whether the write was acknowledged. */
   async write(machine: Machine, command: string): Promise<boolean> {
-    return (await this.#ask(machine, { kind: 'command', command })) !== null;
+    return (await this.#submit(machine, { kind: 'command', command })) !== null;
   }
 
   /** Reads all written values. Returns null if the linearizable read fails. */
   read(machine: Machine): Promise<string | null> {
-    return this.#ask(machine, { kind: 'query', query: null });
+    return this.#submit(machine, { kind: 'query', query: null });
   }
 
-  async #ask(machine: Machine, operation: Operation<string, null>): Promise<string | null> {
-    const outcome = await this.#until(machine.process?.replica?.submit(operation, 3000));
+  async #submit(machine: Machine, operation: Operation<string, null>): Promise<string | null> {
+    const outcome = await this.#advanceUntilSettled(
+      machine.process?.replica?.submit(operation, 3000),
+    );
     return outcome.kind === 'done' ? outcome.result : null;
   }
 
   /** Changes the voters through whichever of these hosts is the leader. */
   async changeVoters(machines: readonly Machine[], voters: readonly Machine[]): Promise<void> {
     const leader = leaderOf(machines).process?.replica;
-    const outcome = await this.#until(
+    const outcome = await this.#advanceUntilSettled(
       leader?.changeMembership(voters.map(({ node }) => asNodeId(node))),
     );
     assert.deepEqual(outcome, { kind: 'done' });
     await this.clock.advance(50);
   }
 
-  async #until<Value>(promise: Promise<Value> | undefined): Promise<Value> {
+  async #advanceUntilSettled<Value>(promise: Promise<Value> | undefined): Promise<Value> {
     assert.ok(promise !== undefined, 'the node is running');
     let isSettled = false;
     void promise.then(() => {
@@ -107,7 +109,7 @@ export function admissionStatusOf({ process }: Machine): string {
   return admissionStatus?.kind === 'lost' ? admissionStatus.reason : `${admissionStatus?.kind}`;
 }
 
-export const identityOf = ({ process }: Machine): string | undefined => process?.guard.cluster?.id;
+export const clusterIdOf = ({ process }: Machine): string | undefined => process?.guard.cluster?.id;
 
 export const votersAt = ({ process }: Machine): string =>
   process?.replica?.status().committedMembership.voters.toSorted().join(' ') ?? '';

@@ -7,20 +7,20 @@ import { repositoryFile, run } from '../support/process.ts';
 import { isDeep } from '../support/tiers.ts';
 
 test('simulated directory and address faults never mix cluster histories or lose a write', async () => {
-  const stories: string[] = [];
+  const traceLines: string[] = [];
   for (let seed = 1; seed <= (isDeep ? 100 : 12); seed++) {
     const { violation, trace } = await simulateIdentity(seed);
     assert.equal(violation, null, `seed ${seed}`);
-    stories.push(...trace);
+    traceLines.push(...trace);
   }
-  for (const accident of [
+  for (const faultPattern of [
     /an empty disk/,
     /its older copy/,
     /-clone\d+ starts/,
     /is redirected to b/,
     /quarantines its files/,
   ]) {
-    assert.match(stories.join('\n'), accident);
+    assert.match(traceLines.join('\n'), faultPattern);
   }
 });
 

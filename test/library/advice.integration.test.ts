@@ -10,10 +10,16 @@ import { realClock } from '../../src/replica/index.ts';
 import { repositoryFile } from '../support/process.ts';
 import { freeAddresses, sleep, until } from '../transport/tcp-helpers.ts';
 import { advanceUntilSettled, Sum, type SumOptions } from './cluster.ts';
-import { allOf, firstOf, flipBit, longTimeout, Site } from './damaged-site.ts';
+import {
+  filesEndingIn,
+  firstFileEndingIn,
+  flipBit,
+  longTimeout,
+  TcpCluster,
+} from './damaged-site.ts';
 import { DurableCluster } from './durable-cluster.ts';
 
-type SumSite = Site<number, 'sum' | 'nonsense', number, number>;
+type SumTcpCluster = TcpCluster<number, 'sum' | 'nonsense', number, number>;
 
 const machine = (): Sum => new Sum();
 const rejoining = { rejoinAs: 'voter' } as const;
@@ -30,34 +36,34 @@ const doublingFrom = (minVersion: number) => (): Sum =>
   })();
 
 /** Starts one node for each letter, and reserves addresses for the rest of `a` to `e`. The sum is 5. */
-async function startSite(
+async function startCluster(
   t: TestContext,
   ids: string,
   options: Partial<SumOptions> = {},
-): Promise<SumSite> {
-  const site: SumSite = new Site(t, () => ({ machine, ...options }), [...ids]);
-  site.addresses = await freeAddresses(...'abcde');
-  for (const id of ids) await site.start(id);
-  for (const id of ids) await site.nodeOf(id).ready;
-  await site.nodeOf('a').command(5, longTimeout);
-  await assertSum(site, ids, 5);
-  return site;
+): Promise<SumTcpCluster> {
+  const cluster: SumTcpCluster = new TcpCluster(t, () => ({ machine, ...options }), [...ids]);
+  cluster.addresses = await freeAddresses(...'abcde');
+  for (const id of ids) await cluster.start(id);
+  for (const id of ids) await cluster.nodeOf(id).ready;
+  await cluster.nodeOf('a').command(5, longTimeout);
+  await assertSum(cluster, ids, 5);
+  return cluster;
 }
 
-async function assertSum(site: SumSite, ids: string, sum: number): Promise<void> {
-  for (const id of ids) assert.equal(await site.nodeOf(id).query('sum', longTimeout), sum, id);
+async function assertSum(cluster: SumTcpCluster, ids: string, sum: number): Promise<void> {
+  for (const id of ids) assert.equal(await cluster.nodeOf(id).query('sum', longTimeout), sum, id);
 }
 
-async function stop(site: SumSite, ids: string): Promise<void> {
-  for (const id of ids) await site.nodeOf(id).stop();
+async function stop(cluster: SumTcpCluster, ids: string): Promise<void> {
+  for (const id of ids) await cluster.nodeOf(id).stop();
 }
 
 /** Retries, because a slow disk can cause an election or delay a learner. */
-async function setVoters(site: SumSite, ids: string): Promise<void> {
+async function setVoters(cluster: SumTcpCluster, ids: string): Promise<void> {
   for (let attempt = 1; ; attempt++) {
-    await site.nodeOf('a').query('sum', longTimeout);
+    await cluster.nodeOf('a').query('sum', longTimeout);
     try {
-      await site.nodeOf('a').changeMembership([...ids]);
+      await cluster.nodeOf('a').changeMembership([...ids]);
       return;
     } catch (error) {
       if (attempt === 20) throw error;
@@ -66,16 +72,16 @@ async function setVoters(site: SumSite, ids: string): Promise<void> {
   }
 }
 
-const untilExplained = (site: SumSite, id: string, advice: RegExp): Promise<void> =>
-  until(`${id} explains ${advice}`, () => advice.test(site.nodeOf(id).explain()));
+const untilExplained = (cluster: SumTcpCluster, id: string, advice: RegExp): Promise<void> =>
+  until(`${id} explains ${advice}`, () => advice.test(cluster.nodeOf(id).explain()));
 
 /** Starts nodes of a new cluster, from the backup with this name, if any. */
-async function recover(site: SumSite, ids: string, backup: string | null): Promise<void> {
+async function recover(cluster: SumTcpCluster, ids: string, backup: string | null): Promise<void> {
   for (const id of ids) {
-    await site.start(id, {
+    await cluster.start(id, {
       cluster: 'recovered',
-      storage: { directory: join(site.root, 'new', id) },
-      ...(backup !== null && { backup: join(site.root, backup) }),
+      storage: { directory: join(cluster.root, 'new', id) },
+      ...(backup !== null && { backup: join(cluster.root, backup) }),
     });
   }
 }
@@ -90,187 +96,187 @@ async function addOnes(cluster: DurableCluster, count: number): Promise<void> {
 }
 
 test('a node can move to a new address after its peer has called moveNode', async (t) => {
-  const site = await startSite(t, 'ab');
-  const network = new TcpNetwork({ addresses: site.addresses });
-  await site.start('a', { network });
-  const { a = '', e: moved = '' } = site.addresses;
+  const cluster = await startCluster(t, 'ab');
+  const network = new TcpNetwork({ addresses: cluster.addresses });
+  await cluster.start('a', { network });
+  const { a = '', e: moved = '' } = cluster.addresses;
   network.moveNode('b', moved);
-  site.addresses = { a, b: moved };
-  await site.start('b');
-  await assertSum(site, 'ab', 5);
+  cluster.addresses = { a, b: moved };
+  await cluster.start('b');
+  await assertSum(cluster, 'ab', 5);
 });
 
 test('a node that was started on an empty directory votes again once restarted on its original directory', async (t) => {
-  const site = await startSite(t, 'abc');
-  await site.start('c', { storage: { directory: join(site.root, 'empty') } });
-  await untilExplained(site, 'c', /Start this node on its up-to-date directory/);
-  await (await site.start('c')).ready;
-  await stop(site, 'b');
-  assert.equal(await site.nodeOf('c').command(1, longTimeout), 6);
+  const cluster = await startCluster(t, 'abc');
+  await cluster.start('c', { storage: { directory: join(cluster.root, 'empty') } });
+  await untilExplained(cluster, 'c', /Start this node on its up-to-date directory/);
+  await (await cluster.start('c')).ready;
+  await stop(cluster, 'b');
+  assert.equal(await cluster.nodeOf('c').command(1, longTimeout), 6);
 });
 
 test('a wiped node votes again after it is removed and added', async (t) => {
-  const site = await startSite(t, 'abc');
-  await site.start('c', { storage: { directory: join(site.root, 'empty') } });
-  await untilExplained(site, 'c', /remove it and add it again/);
-  await setVoters(site, 'ab');
-  await setVoters(site, 'abc');
-  await stop(site, 'b');
-  assert.equal(await site.nodeOf('c').command(1, longTimeout), 6);
+  const cluster = await startCluster(t, 'abc');
+  await cluster.start('c', { storage: { directory: join(cluster.root, 'empty') } });
+  await untilExplained(cluster, 'c', /remove it and add it again/);
+  await setVoters(cluster, 'ab');
+  await setVoters(cluster, 'abc');
+  await stop(cluster, 'b');
+  assert.equal(await cluster.nodeOf('c').command(1, longTimeout), 6);
 });
 
 test('a lost node is replaced in one step, and its replacement restarts with isJoining', async (t) => {
-  const site = await startSite(t, 'abc');
-  await stop(site, 'c');
-  await site.start('d', { isJoining: true });
-  await untilExplained(site, 'd', /changeMembership/);
-  await setVoters(site, 'abd');
-  await assert.rejects(site.start('d'), /isJoining/);
-  await (await site.start('d', { isJoining: true })).ready;
-  await stop(site, 'b');
-  assert.equal(await site.nodeOf('d').command(1, longTimeout), 6);
+  const cluster = await startCluster(t, 'abc');
+  await stop(cluster, 'c');
+  await cluster.start('d', { isJoining: true });
+  await untilExplained(cluster, 'd', /changeMembership/);
+  await setVoters(cluster, 'abd');
+  await assert.rejects(cluster.start('d'), /isJoining/);
+  await (await cluster.start('d', { isJoining: true })).ready;
+  await stop(cluster, 'b');
+  assert.equal(await cluster.nodeOf('d').command(1, longTimeout), 6);
 });
 
 test('a corrupt voter in a two-node cluster can be replaced while it runs', async (t) => {
-  const site = await startSite(t, 'ab', rejoining);
-  await site.damageLog('b');
-  await site.untilReported('b', /only in a cluster of three or more voters/);
-  await site.start('d', { isJoining: true });
-  await setVoters(site, 'abd');
-  await setVoters(site, 'ad');
-  await stop(site, 'b');
-  assert.equal(await site.nodeOf('d').command(1, longTimeout), 6);
+  const cluster = await startCluster(t, 'ab', rejoining);
+  await cluster.corruptLog('b');
+  await cluster.untilReported('b', /only in a cluster of three or more voters/);
+  await cluster.start('d', { isJoining: true });
+  await setVoters(cluster, 'abd');
+  await setVoters(cluster, 'ad');
+  await stop(cluster, 'b');
+  assert.equal(await cluster.nodeOf('d').command(1, longTimeout), 6);
 });
 
 test("a two-node cluster recovers from the intact node's directory if the other cannot start", async (t) => {
-  const site = await startSite(t, 'ab', rejoining);
-  await stop(site, 'ab');
-  await site.damageLog('b');
-  await assert.rejects(site.start('b'), /only in a cluster of three or more voters/);
-  await recover(site, 'ba', 'a');
-  await assertSum(site, 'ab', 5);
+  const cluster = await startCluster(t, 'ab', rejoining);
+  await stop(cluster, 'ab');
+  await cluster.corruptLog('b');
+  await assert.rejects(cluster.start('b'), /only in a cluster of three or more voters/);
+  await recover(cluster, 'ba', 'a');
+  await assertSum(cluster, 'ab', 5);
 });
 
 test('a cluster with a corrupt majority can write a backup and replace its nodes one at a time', async (t) => {
-  const site = await startSite(t, 'abc');
-  for (const id of 'bc') await site.damageLog(id);
-  for (const id of 'bc') await site.untilReported(id, /is damaged/);
-  await site.nodeOf('b').backup(join(site.root, 'backup'), longTimeout);
-  for (const id of 'de') await site.start(id, { isJoining: true });
-  await setVoters(site, 'acd');
-  await stop(site, 'b');
-  await setVoters(site, 'ade');
-  await stop(site, 'c');
-  await assertSum(site, 'de', 5);
-  await stop(site, 'ade');
-  await recover(site, 'abc', 'backup');
-  await assertSum(site, 'abc', 5);
+  const cluster = await startCluster(t, 'abc');
+  for (const id of 'bc') await cluster.corruptLog(id);
+  for (const id of 'bc') await cluster.untilReported(id, /is damaged/);
+  await cluster.nodeOf('b').backup(join(cluster.root, 'backup'), longTimeout);
+  for (const id of 'de') await cluster.start(id, { isJoining: true });
+  await setVoters(cluster, 'acd');
+  await stop(cluster, 'b');
+  await setVoters(cluster, 'ade');
+  await stop(cluster, 'c');
+  await assertSum(cluster, 'de', 5);
+  await stop(cluster, 'ade');
+  await recover(cluster, 'abc', 'backup');
+  await assertSum(cluster, 'abc', 5);
 });
 
 test('a corrupt node heals once a stopped peer is started, and its quarantined files can then be deleted', async (t) => {
-  const site = await startSite(t, 'abc', rejoining);
-  await stop(site, 'bc');
-  await site.damageLog('c');
-  await site.start('c');
-  await site.untilReported('c', /Start the nodes that do not respond/);
-  await site.start('b');
-  await site.untilReported('c', /intact again/);
-  rmSync(join(site.root, 'c', 'damaged'), { recursive: true });
-  await site.start('c');
-  await assertSum(site, 'c', 5);
+  const cluster = await startCluster(t, 'abc', rejoining);
+  await stop(cluster, 'bc');
+  await cluster.corruptLog('c');
+  await cluster.start('c');
+  await cluster.untilReported('c', /Start the nodes that do not respond/);
+  await cluster.start('b');
+  await cluster.untilReported('c', /intact again/);
+  rmSync(join(cluster.root, 'c', 'damaged'), { recursive: true });
+  await cluster.start('c');
+  await assertSum(cluster, 'c', 5);
 });
 
 test('a node that cannot verify that it owns its corrupt files rejoins after its directory is moved away', async (t) => {
-  const site = await startSite(t, 'abc', rejoining);
-  const directory = join(site.root, 'c');
-  await stop(site, 'c');
-  for (const file of [...allOf(directory, '.json'), ...allOf(directory, '.wal')])
+  const cluster = await startCluster(t, 'abc', rejoining);
+  const directory = join(cluster.root, 'c');
+  await stop(cluster, 'c');
+  for (const file of [...filesEndingIn(directory, '.json'), ...filesEndingIn(directory, '.wal')])
     await flipBit(file, 0);
   await assert.rejects(
-    site.start('c'),
+    cluster.start('c'),
     /move .* away, and start the node with the option rejoinAs/,
   );
-  renameSync(directory, join(site.root, 'moved'));
-  await (await site.start('c')).ready;
-  await assertSum(site, 'c', 5);
+  renameSync(directory, join(cluster.root, 'moved'));
+  await (await cluster.start('c')).ready;
+  await assertSum(cluster, 'c', 5);
 });
 
 test('a corrupt node without TcpNetwork can be replaced', async (t) => {
   // Neither LocalNetwork nor the cluster's clock keeps the process alive.
   t.after(realClock.every(1000, () => {}));
-  const site = await startSite(t, 'abc', { network: new LocalNetwork({ delayMs: 0 }) });
-  await stop(site, 'c');
-  await site.damageLog('c');
-  await assert.rejects(site.start('c'), /Replace this node/);
-  await site.start('d', { isJoining: true });
-  await setVoters(site, 'abd');
-  await assertSum(site, 'd', 5);
+  const cluster = await startCluster(t, 'abc', { network: new LocalNetwork({ delayMs: 0 }) });
+  await stop(cluster, 'c');
+  await cluster.corruptLog('c');
+  await assert.rejects(cluster.start('c'), /Replace this node/);
+  await cluster.start('d', { isJoining: true });
+  await setVoters(cluster, 'abd');
+  await assertSum(cluster, 'd', 5);
 });
 
 test('a single node starts after its corrupt cluster.json is deleted', async (t) => {
-  const site = await startSite(t, 'a');
-  const file = join(site.root, 'a', 'cluster.json');
+  const cluster = await startCluster(t, 'a');
+  const file = join(cluster.root, 'a', 'cluster.json');
   // Without cluster.json, the node assumes that every configured address is a voter, so list only its own.
-  site.addresses = await freeAddresses('a');
-  await stop(site, 'a');
+  cluster.addresses = await freeAddresses('a');
+  await stop(cluster, 'a');
   await flipBit(file, 30);
-  await assert.rejects(site.start('a'), /Delete cluster\.json/);
+  await assert.rejects(cluster.start('a'), /Delete cluster\.json/);
   rmSync(file);
-  assert.equal(await (await site.start('a')).command(1, longTimeout), 6);
+  assert.equal(await (await cluster.start('a')).command(1, longTimeout), 6);
 });
 
 test('a node starts after a missing log segment is put back', async (t) => {
-  const site = await startSite(t, 'a');
-  await stop(site, 'a');
-  const segment = firstOf(join(site.root, 'a'), '.wal');
-  renameSync(segment, join(site.root, 'moved'));
-  await assert.rejects(site.start('a'), /missing/);
-  renameSync(join(site.root, 'moved'), segment);
-  assert.equal(await (await site.start('a')).command(1, longTimeout), 6);
+  const cluster = await startCluster(t, 'a');
+  await stop(cluster, 'a');
+  const segment = firstFileEndingIn(join(cluster.root, 'a'), '.wal');
+  renameSync(segment, join(cluster.root, 'moved'));
+  await assert.rejects(cluster.start('a'), /missing/);
+  renameSync(join(cluster.root, 'moved'), segment);
+  assert.equal(await (await cluster.start('a')).command(1, longTimeout), 6);
 });
 
 test('a lossless wal repair can be undone, and peers accept the repaired node', async (t) => {
-  const site = await startSite(t, 'ab');
-  const directory = join(site.root, 'b');
+  const cluster = await startCluster(t, 'ab');
+  const directory = join(cluster.root, 'b');
   const file = join(directory, 'store.json');
-  await stop(site, 'b');
+  await stop(cluster, 'b');
   await flipBit(file, 35);
   assert.match(wal('verify', directory).stdout, /without any loss/);
   assert.equal(wal('repair', directory, '--yes').status, 0);
   renameSync(`${file}.damaged`, file);
-  await assert.rejects(site.start('b'), /store\.json.* is damaged/);
+  await assert.rejects(cluster.start('b'), /store\.json.* is damaged/);
   assert.equal(wal('repair', directory, '--yes').status, 0);
   rmSync(`${file}.damaged`);
-  assert.equal(await (await site.start('b')).command(1, longTimeout), 6);
+  assert.equal(await (await cluster.start('b')).command(1, longTimeout), 6);
 });
 
 for (const isRecovery of [false, true]) {
   test(`a single node ${isRecovery ? 'recovers from' : 'starts on'} a log that wal repair has truncated`, async (t) => {
-    const site = await startSite(t, 'a');
-    const directory = join(site.root, 'a');
-    for (const amount of [7654321, 1, 1]) await site.nodeOf('a').command(amount, longTimeout);
-    await stop(site, 'a');
-    const segment = firstOf(directory, '.wal');
+    const cluster = await startCluster(t, 'a');
+    const directory = join(cluster.root, 'a');
+    for (const amount of [7654321, 1, 1]) await cluster.nodeOf('a').command(amount, longTimeout);
+    await stop(cluster, 'a');
+    const segment = firstFileEndingIn(directory, '.wal');
     await flipBit(segment, readFileSync(segment).indexOf('7654321'));
-    await assert.rejects(site.start('a'), /needs a backup or a repair/);
+    await assert.rejects(cluster.start('a'), /needs a backup or a repair/);
     assert.equal(wal('repair', directory, '--yes').status, 0);
-    await (isRecovery ? recover(site, 'a', 'a') : site.start('a'));
-    assert.equal(await site.nodeOf('a').command(1, longTimeout), 6);
+    await (isRecovery ? recover(cluster, 'a', 'a') : cluster.start('a'));
+    assert.equal(await cluster.nodeOf('a').command(1, longTimeout), 6);
   });
 }
 
 test('a quorum loss recovery that omitted the backup option can be redone in new directories', async (t) => {
-  const site = await startSite(t, 'abc', rejoining);
-  await stop(site, 'abc');
-  await recover(site, 'bc', null);
-  await assertSum(site, 'b', 0);
-  await recover(site, 'a', 'a');
-  await stop(site, 'abc');
-  rmSync(join(site.root, 'new'), { recursive: true });
-  cpSync(join(site.root, 'a'), join(site.root, 'copy'), { recursive: true });
-  await recover(site, 'bc', 'copy');
-  await recover(site, 'a', 'a');
-  await assertSum(site, 'abc', 5);
+  const cluster = await startCluster(t, 'abc', rejoining);
+  await stop(cluster, 'abc');
+  await recover(cluster, 'bc', null);
+  await assertSum(cluster, 'b', 0);
+  await recover(cluster, 'a', 'a');
+  await stop(cluster, 'abc');
+  rmSync(join(cluster.root, 'new'), { recursive: true });
+  cpSync(join(cluster.root, 'a'), join(cluster.root, 'copy'), { recursive: true });
+  await recover(cluster, 'bc', 'copy');
+  await recover(cluster, 'a', 'a');
+  await assertSum(cluster, 'abc', 5);
 });
 
 test('a cluster with an unencodable state can be recovered after its snapshot method is fixed', async (t) => {
@@ -280,15 +286,18 @@ test('a cluster with an unencodable state can be recovered after its snapshot me
     }
   }
   let isFixed = false;
-  const site = await startSite(t, 'a', {
+  const cluster = await startCluster(t, 'a', {
     compareStates: false,
     machine: () => (isFixed ? new Sum() : new Unencodable()),
   });
-  await assert.rejects(site.nodeOf('a').backup(join(site.root, 'backup'), longTimeout), /NaN/);
-  await assert.rejects(recover(site, 'a', 'a'), /NaN/);
+  await assert.rejects(
+    cluster.nodeOf('a').backup(join(cluster.root, 'backup'), longTimeout),
+    /NaN/,
+  );
+  await assert.rejects(recover(cluster, 'a', 'a'), /NaN/);
   isFixed = true;
-  await recover(site, 'a', 'a');
-  await assertSum(site, 'a', 5);
+  await recover(cluster, 'a', 'a');
+  await assertSum(cluster, 'a', 5);
 });
 
 test('leadership returns to the highest-priority node, until that node restarts without the priority setting', async () => {

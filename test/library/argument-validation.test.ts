@@ -15,7 +15,7 @@ import { temporaryDirectory } from '../system/package/packed.ts';
 import { Sum } from './cluster.ts';
 
 /** Bypasses the type checker, to pass a value as plain JavaScript could. */
-const js = (value: unknown): never => value as never;
+const untyped = (value: unknown): never => value as never;
 
 async function assertRefused(calls: readonly [() => unknown, RegExp][]): Promise<void> {
   for (const [call, message] of calls) {
@@ -33,20 +33,21 @@ test('the node, state machine and disk APIs reject invalid arguments', async () 
     clock,
   });
   const service = new KeyValueService(new MaelstromNode({ output: new PassThrough() }), 'lin-kv');
-  const sessions = (options: object) => new SessionMachine(js(new EchoMachine()), js(options));
+  const sessions = (options: object) =>
+    new SessionMachine(untyped(new EchoMachine()), untyped(options));
   await assertRefused([
     [
-      () => node.command(1, js({ retries: 3 })),
+      () => node.command(1, untyped({ retries: 3 })),
       /unknown option retries: its options are \{ timeoutMs \}/,
     ],
-    [() => node.query('sum', js({ stale: true })), /unknown option stale/],
-    [() => startNode(js(Promise.resolve({}))), /is an await missing/],
-    [() => new LocalNetwork(js({ latency: 5 })), /\{ delayMs \}/],
+    [() => node.query('sum', untyped({ stale: true })), /unknown option stale/],
+    [() => startNode(untyped(Promise.resolve({}))), /is an await missing/],
+    [() => new LocalNetwork(untyped({ latency: 5 })), /\{ delayMs \}/],
     [() => sessions({ limit: {} }), /did you mean limits/],
     [() => sessions({ limits: { maxSession: 1 } }), /did you mean maxSessions/],
-    [() => nodeDisk('x', js({ neverWaits: true })), /nodeDisk\(path, observer, options\)/],
-    [() => service.read('k', js({ timeout: 5 })), /did you mean timeoutMs/],
-    [() => service.cas('k', 1, 2, js({ create_if_not_exists: true })), /createIfNotExists/],
+    [() => nodeDisk('x', untyped({ neverWaits: true })), /nodeDisk\(path, observer, options\)/],
+    [() => service.read('k', untyped({ timeout: 5 })), /did you mean timeoutMs/],
+    [() => service.cas('k', 1, 2, untyped({ create_if_not_exists: true })), /createIfNotExists/],
   ]);
   await node.stop();
 });
@@ -54,24 +55,24 @@ test('the node, state machine and disk APIs reject invalid arguments', async () 
 test('the storage engine rejects invalid arguments', async () => {
   const disk = nodeDisk(temporaryDirectory());
   await assertRefused([
-    [() => Engine.open(js('a/path')), /nodeDisk\(path\)/],
-    [() => Engine.open(disk, js({ cacheSize: 5 })), /cacheBytes/],
+    [() => Engine.open(untyped('a/path')), /nodeDisk\(path\)/],
+    [() => Engine.open(disk, untyped({ cacheSize: 5 })), /cacheBytes/],
     [() => Engine.open(disk, { memtableBytes: Number.NaN }), /at least 0/],
   ]);
   const engine = await Engine.open(disk);
   const key = Buffer.from('k');
   const all = { from: new Uint8Array(0), to: null };
   await assertRefused([
-    [() => engine.write(js([['k', key]])), /a key must be a Uint8Array/],
-    [() => engine.write(js([[key, 'v']])), /a value must be a Uint8Array/],
-    [() => engine.write([js(key), js(key)]), /a change must be \[key, value\]/],
-    [() => engine.write([], js({ index: 1 })), /metadata/],
-    [() => engine.get(js('k')), /a key must be/],
-    [() => engine.read(js({ from: 'a', to: null }), 1), /range\.from must be/],
-    [() => engine.read(all, js(undefined)), /read\(range, limit, isReverse\)/],
-    [() => engine.read(all, 1, js({ reverse: false })), /a number and a boolean/],
+    [() => engine.write(untyped([['k', key]])), /a key must be a Uint8Array/],
+    [() => engine.write(untyped([[key, 'v']])), /a value must be a Uint8Array/],
+    [() => engine.write([untyped(key), untyped(key)]), /a change must be \[key, value\]/],
+    [() => engine.write([], untyped({ index: 1 })), /metadata/],
+    [() => engine.get(untyped('k')), /a key must be/],
+    [() => engine.read(untyped({ from: 'a', to: null }), 1), /range\.from must be/],
+    [() => engine.read(all, untyped(undefined)), /read\(range, limit, isReverse\)/],
+    [() => engine.read(all, 1, untyped({ reverse: false })), /a number and a boolean/],
   ]);
-  engine.write(js(new Map([[key, key]]).entries()));
+  engine.write(untyped(new Map([[key, key]]).entries()));
   assert.deepEqual([...((await engine.get(key)) ?? [])], [...key]);
   await engine.close();
 });
@@ -79,19 +80,19 @@ test('the storage engine rejects invalid arguments', async () => {
 test('the simulator and the checkers reject invalid arguments', async () => {
   const plan = simulator.drawPlan(1);
   await assertRefused([
-    [() => simulator.drawPlan(js({ seed: 1 })), /seed must be a number/],
-    [() => simulator.drawPlan(1, js({ node: 3 })), /did you mean nodes/],
-    [() => simulator.runPlan(plan, js({ onEvents() {} })), /did you mean onEvent/],
+    [() => simulator.drawPlan(untyped({ seed: 1 })), /seed must be a number/],
+    [() => simulator.drawPlan(1, untyped({ node: 3 })), /did you mean nodes/],
+    [() => simulator.runPlan(plan, untyped({ onEvents() {} })), /did you mean onEvent/],
     [
-      () => simulator.simulate(js({ seed: 1, workload() {} })),
+      () => simulator.simulate(untyped({ seed: 1, workload() {} })),
       /machine is required when workload is set/,
     ],
-    [() => simulator.explainFailure(plan, simulator.runPlan, js({ runs: 1 })), /maxRuns/],
-    [() => checker.checkHistory(js([])), /readHistory/],
-    [() => checker.checkHistory({ keys: [] }, js({ model: 'queue' })), /unknown option model/],
-    [() => checker.checkKafka([], js({ linearisable: true })), /did you mean linearizable/],
+    [() => simulator.explainFailure(plan, simulator.runPlan, untyped({ runs: 1 })), /maxRuns/],
+    [() => checker.checkHistory(untyped([])), /readHistory/],
+    [() => checker.checkHistory({ keys: [] }, untyped({ model: 'queue' })), /unknown option model/],
+    [() => checker.checkKafka([], untyped({ linearisable: true })), /did you mean linearizable/],
     [
-      () => checker.checkListAppend([], js(['serialisable'])),
+      () => checker.checkListAppend([], untyped(['serialisable'])),
       /array of these names: .*serializable/,
     ],
   ]);
@@ -102,24 +103,24 @@ test('the metrics API rejects invalid arguments', async () => {
   const definition = { name: 'size', help: 'A size.' };
   const gauge = registry.gauge({ name: 'level', help: 'A level.' });
   await assertRefused([
-    [() => registry.gauge(js({ ...definition, labelNames: ['a'] })), /use labels/],
-    [() => registry.gauge(js({ ...definition, labels: 'path' })), /must be an array/],
-    [() => registry.gauge(js({ help: 'A size.' })), /requires the options \{ name, help \}/],
-    [() => registry.histogram(js({ ...definition, buckets: [1] })), /use upperBounds/],
+    [() => registry.gauge(untyped({ ...definition, labelNames: ['a'] })), /use labels/],
+    [() => registry.gauge(untyped({ ...definition, labels: 'path' })), /must be an array/],
+    [() => registry.gauge(untyped({ help: 'A size.' })), /requires the options \{ name, help \}/],
+    [() => registry.histogram(untyped({ ...definition, buckets: [1] })), /use upperBounds/],
     [
       () =>
         registry.collectGauge(
           definition,
-          js(async () => 1),
+          untyped(async () => 1),
         ),
       /must be a synchronous function/,
     ],
-    [() => gauge.set(js({ path: '/' })), /the value must be a number/],
-    [() => gauge.set(js(undefined)), /the value must be a number/],
+    [() => gauge.set(untyped({ path: '/' })), /the value must be a number/],
+    [() => gauge.set(untyped(undefined)), /the value must be a number/],
   ]);
   const counter = registry.counter({ name: 'bytes_total', help: 'Bytes.' });
   for (const instrument of [counter, gauge]) {
-    for (const amount of ['1', '2']) instrument.inc(js(amount));
+    for (const amount of ['1', '2']) instrument.inc(untyped(amount));
     assert.equal(instrument.value, 3);
   }
 });

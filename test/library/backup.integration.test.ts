@@ -23,7 +23,7 @@ import { type QueryRequest, TextMachine } from '../../src/library/text-machine.t
 import { MemoryStore } from '../../src/persistence/index.ts';
 import { asLogIndex } from '../../src/raft/index.ts';
 import type { Operation, Outcome } from '../../src/replica/index.ts';
-import { leaderOf, Sum, type SumNode, type SumOptions, startSums } from './cluster.ts';
+import { leaderOf, Sum, type SumNode, type SumOptions, startSumCluster } from './cluster.ts';
 
 function directoryFor(t: TestContext): string {
   const directory = mkdtempSync(join(tmpdir(), 'raftwright-backup-'));
@@ -43,23 +43,23 @@ async function advanceUntilSettled<T>(clock: VirtualClock, promise: Promise<T>):
 }
 
 /** A backup of a machine whose sum is 6. */
-async function backupOfSix(t: TestContext, changes: Partial<SumOptions> = {}): Promise<string> {
+async function backupOfSix(t: TestContext, overrides: Partial<SumOptions> = {}): Promise<string> {
   const path = join(directoryFor(t), 'backup');
   const clock = new VirtualClock();
-  const node = await startAlone({ clock, ...changes });
+  const node = await startSingleNode({ clock, ...overrides });
   await advanceUntilSettled(clock, node.command(6));
   await advanceUntilSettled(clock, node.backup(path));
   await advanceUntilSettled(clock, node.stop());
   return path;
 }
 
-function startAlone(changes: Partial<SumOptions>): Promise<SumNode> {
+function startSingleNode(overrides: Partial<SumOptions>): Promise<SumNode> {
   return startNode({
     id: 'a',
     nodes: ['a'],
     machine: () => new Sum(),
     storage: 'memory',
-    ...changes,
+    ...overrides,
   });
 }
 
@@ -67,7 +67,7 @@ test('a new cluster starts from a backup that a follower has written', async (t)
   const directory = directoryFor(t);
   const path = join(directory, 'backup');
   writeFileSync(path, 'an older backup');
-  const old = await startSums();
+  const old = await startSumCluster();
   for (const node of old.nodes) await advanceUntilSettled(old.clock, node.command(2));
   const leader = leaderOf(old);
   const follower = old.nodes.find((node) => node !== leader);
@@ -77,7 +77,7 @@ test('a new cluster starts from a backup that a follower has written', async (t)
   assert.deepEqual(readdirSync(directory), ['backup'], 'no temporary file remains');
   await advanceUntilSettled(old.clock, leader.command(100));
 
-  const { clock, nodes, start } = await startSums({ backup: path });
+  const { clock, nodes, start } = await startSumCluster({ backup: path });
   const [a, b, c] = nodes;
   assert.equal(await advanceUntilSettled(clock, a?.query('sum') ?? Promise.reject()), 16);
   assert.equal(await advanceUntilSettled(clock, b?.command(1) ?? Promise.reject()), 17);
@@ -93,14 +93,14 @@ test('a node restored into a directory restarts without the backup file', async 
   const storage = { directory: join(directoryFor(t), 'a') };
   // Use a long timeout, because file I/O takes real time while the virtual clock advances.
   const options = { storage, backup, timeoutMs: 60_000 };
-  const first = await startAlone(options);
+  const first = await startSingleNode(options);
   assert.equal(await first.command(1), 7);
   await first.stop();
   rmSync(backup);
-  const second = await startAlone(options);
+  const second = await startSingleNode(options);
   assert.equal(await second.command(1), 8);
   await second.stop();
-  await assert.rejects(startAlone({ ...options, storage: 'memory' }), {
+  await assert.rejects(startSingleNode({ ...options, storage: 'memory' }), {
     message: new RegExp(`^the backup ${backup} cannot be read: ENOENT`),
   });
 });
@@ -109,14 +109,14 @@ test('a node does not delete backups in its data directory, whatever their names
   const directory = directoryFor(t);
   const options = { storage: { directory }, timeoutMs: 60_000 };
   const names = ['may.snapshot', 'june.tmp'];
-  const first = await startAlone(options);
+  const first = await startSingleNode(options);
   for (const name of names) await first.backup(join(directory, name));
   await first.stop();
-  const second = await startAlone(options);
+  const second = await startSingleNode(options);
   await second.stop();
-  const kept = readdirSync(directory);
+  const remaining = readdirSync(directory);
   assert.deepEqual(
-    names.filter((name) => !kept.includes(name)),
+    names.filter((name) => !remaining.includes(name)),
     [],
   );
 });
@@ -127,15 +127,15 @@ function failingFrom(
   store: MemoryStore<LoggedCommand>,
 ): LogStore<LoggedCommand> {
   let count = 0;
-  const isOver = (done: (failure: Error) => void): boolean => {
+  const injectFailure = (done: (failure: Error) => void): boolean => {
     if (++count < operation) return false;
     done(new Error('the process was killed'));
     return true;
   };
   return {
     load: () => store.load(),
-    write: (write, done) => isOver(done) || store.write(write, done),
-    saveSnapshot: (meta, data, done) => isOver(done) || store.saveSnapshot(meta, data, done),
+    write: (write, done) => injectFailure(done) || store.write(write, done),
+    saveSnapshot: (meta, data, done) => injectFailure(done) || store.saveSnapshot(meta, data, done),
     readSnapshot: (...read) => store.readSnapshot(...read),
     compact: (index) => store.compact(index),
   };
@@ -147,17 +147,17 @@ test('a restore from a backup can be retried after an interruption at any write'
     const clock = new VirtualClock();
     const store = new MemoryStore<LoggedCommand>();
     const broken = { store: failingFrom(operation, store) };
-    await assert.rejects(startAlone({ clock, storage: broken, backup }), /was killed/);
+    await assert.rejects(startSingleNode({ clock, storage: broken, backup }), /was killed/);
     if (operation === 2) {
       await assert.rejects(
-        startAlone({ clock, storage: { store } }),
+        startSingleNode({ clock, storage: { store } }),
         /restoring a from a backup was interrupted: start it again with the option backup/,
       );
     }
-    const node = await startAlone({ clock, storage: { store }, backup });
+    const node = await startSingleNode({ clock, storage: { store }, backup });
     assert.equal(await advanceUntilSettled(clock, node.command(1)), 7);
     await node.stop();
-    const again = await startAlone({ clock, storage: { store }, backup });
+    const again = await startSingleNode({ clock, storage: { store }, backup });
     assert.equal(await advanceUntilSettled(clock, again.command(1)), 8);
     await again.stop();
   }
@@ -167,58 +167,61 @@ test('a node that already has data ignores the backup option', async (t) => {
   const backup = await backupOfSix(t);
   const clock = new VirtualClock();
   const storage = { store: new MemoryStore<LoggedCommand>() };
-  const first = await startAlone({ clock, storage });
+  const first = await startSingleNode({ clock, storage });
   await advanceUntilSettled(clock, first.query('sum'));
   await first.stop();
-  const second = await startAlone({ clock, storage, backup });
+  const second = await startSingleNode({ clock, storage, backup });
   assert.equal(await advanceUntilSettled(clock, second.query('sum')), 0);
 });
 
 test('a truncated, corrupt or foreign backup file is rejected with the reason', async (t) => {
   const path = await backupOfSix(t);
   const whole = readFileSync(path);
-  const refused = async (content: Uint8Array, message: RegExp): Promise<void> => {
+  const assertRejected = async (content: Uint8Array, message: RegExp): Promise<void> => {
     writeFileSync(path, content);
-    await assert.rejects(startAlone({ backup: path }), (error: Error) => {
+    await assert.rejects(startSingleNode({ backup: path }), (error: Error) => {
       assert.match(error.message, message);
       assert.ok(error.message.startsWith(`the backup ${path} `), error.message);
       return true;
     });
   };
   for (let bytes = 0; bytes < whole.length; bytes++) {
-    await refused(whole.subarray(0, bytes), /is truncated\. Use another backup/);
+    await assertRejected(whole.subarray(0, bytes), /is truncated\. Use another backup/);
   }
   for (let at = 0; at < whole.length; at++) {
     const corrupted = Buffer.from(whole);
     corrupted[at] = (corrupted[at] ?? 0) ^ 1;
-    await refused(corrupted, /is damaged|is truncated|is not a node backup|has format/);
+    await assertRejected(corrupted, /is damaged|is truncated|is not a node backup|has format/);
   }
-  await refused(Buffer.from('#!/bin/sh\n'), /is not a node backup/);
+  await assertRejected(Buffer.from('#!/bin/sh\n'), /is not a node backup/);
   const newer = Buffer.from(whole.toString('latin1').replace('backup 1', 'backup 2'), 'latin1');
-  await refused(newer, /has format 2, but this version .* up to 1: upgrade raftwright/);
+  await assertRejected(newer, /has format 2, but this version .* up to 1: upgrade raftwright/);
   writeFileSync(path, whole);
-  const node = await startAlone({ backup: path });
+  const node = await startSingleNode({ backup: path });
   await node.stop();
 });
 
 test('a backup of a newer machine version is rejected, and one of an older version is accepted', async (t) => {
   const backup = await backupOfSix(t, { machineVersion: 3 });
   await assert.rejects(
-    startAlone({ backup, machineVersion: 2 }),
+    startSingleNode({ backup, machineVersion: 2 }),
     /has machine version 3, but this node \(a\) runs version 2: upgrade it/,
   );
-  await assert.rejects(startAlone({ backup }), /runs a machine without a version: upgrade it/);
+  await assert.rejects(startSingleNode({ backup }), /runs a machine without a version: upgrade it/);
   const clock = new VirtualClock();
-  const node = await startAlone({ backup, machineVersion: 4, clock });
+  const node = await startSingleNode({ backup, machineVersion: 4, clock });
   assert.equal(await advanceUntilSettled(clock, node.query('sum')), 6);
 });
 
 test('invalid backup options and arguments are rejected up front', async () => {
   const joining = { nodes: ['b'], isJoining: true, network: new LocalNetwork() };
   const clock = new VirtualClock();
-  await assert.rejects(startAlone({ ...joining, backup: 'x' }), /a is joining, and gets the state/);
-  await assert.rejects(startAlone({ backup: '' }), /backup must be a non-empty path/);
-  const node = await startAlone({ clock });
+  await assert.rejects(
+    startSingleNode({ ...joining, backup: 'x' }),
+    /a is joining, and gets the state/,
+  );
+  await assert.rejects(startSingleNode({ backup: '' }), /backup must be a non-empty path/);
+  const node = await startSingleNode({ clock });
   await assert.rejects(node.backup(''), {
     name: 'TypeError',
     message: /path must be a non-empty string/,
@@ -234,7 +237,7 @@ test('invalid backup options and arguments are rejected up front', async () => {
 
 test('backup fails without a leader, because the local state could be stale', async (t) => {
   const directory = directoryFor(t);
-  const { clock, network, nodes } = await startSums({ timeoutMs: 700 });
+  const { clock, network, nodes } = await startSumCluster({ timeoutMs: 700 });
   await advanceUntilSettled(clock, nodes[0]?.command(1) ?? Promise.reject());
   network.isolate('a');
   await assert.rejects(
@@ -251,10 +254,10 @@ test('nodes restored from different backups never mix their states', async (t) =
   const six = await backupOfSix(t);
   const path = join(directoryFor(t), 'other');
   const clock = new VirtualClock();
-  const other = await startAlone({ clock });
+  const other = await startSingleNode({ clock });
   await advanceUntilSettled(clock, other.command(5));
   await advanceUntilSettled(clock, other.backup(path));
-  const cluster = await startSums({ timeoutMs: 3000 }, (id) => {
+  const cluster = await startSumCluster({ timeoutMs: 3000 }, (id) => {
     if (id === 'a') return { backup: six };
     return id === 'b' ? { backup: path } : {};
   });
@@ -270,13 +273,13 @@ test('nodes restored from different backups never mix their states', async (t) =
 });
 
 /** A state machine with 1 MB snapshot parts, which reports when the second part is read. */
-class Parts {
+class StreamingMachine {
   static readonly bytes: number = 1024 * 1024;
   parts: Uint8Array[] = [];
-  onSecond: () => void = () => {};
+  onSecondPart: () => void = () => {};
 
   apply(byte: number): number {
-    return this.parts.push(new Uint8Array(Parts.bytes).fill(byte));
+    return this.parts.push(new Uint8Array(StreamingMachine.bytes).fill(byte));
   }
 
   query(): number {
@@ -289,35 +292,38 @@ class Parts {
 
   *snapshotParts(): Iterable<Uint8Array> {
     for (const [position, part] of [...this.parts].entries()) {
-      if (position === 1) this.onSecond();
+      if (position === 1) this.onSecondPart();
       yield part;
     }
   }
 
   restore(snapshot: Uint8Array): void {
     this.parts = [];
-    for (let at = 0; at < snapshot.length; at += Parts.bytes) {
-      this.parts.push(snapshot.subarray(at, at + Parts.bytes));
+    for (let at = 0; at < snapshot.length; at += StreamingMachine.bytes) {
+      this.parts.push(snapshot.subarray(at, at + StreamingMachine.bytes));
     }
   }
 }
 
-async function startParts(
-  changes: object = {},
-): Promise<{ readonly node: RaftNode<number, unknown, number>; readonly machine: Parts }> {
-  const machines: Parts[] = [];
+async function startStreamingNode(
+  overrides: object = {},
+): Promise<{
+  readonly node: RaftNode<number, unknown, number>;
+  readonly machine: StreamingMachine;
+}> {
+  const machines: StreamingMachine[] = [];
   const node = await startNode<number, unknown, number, Uint8Array>({
     id: 'a',
     nodes: ['a'],
     machine: () => {
-      const machine = new Parts();
+      const machine = new StreamingMachine();
       machines.push(machine);
       return machine;
     },
     storage: 'memory',
     formats: { snapshot: bytesFormat },
     compareStates: false,
-    ...changes,
+    ...overrides,
   });
   const [machine] = machines;
   assert.ok(machine !== undefined);
@@ -327,12 +333,12 @@ async function startParts(
 test('commands are applied while a backup is written, and are not included in it', async (t) => {
   const path = join(directoryFor(t), 'backup');
   const clock = new VirtualClock();
-  const { node, machine } = await startParts({ clock });
+  const { node, machine } = await startStreamingNode({ clock });
   for (const byte of [1, 2, 3, 4]) await advanceUntilSettled(clock, node.command(byte));
   let later: Promise<number> = Promise.reject(new Error('the second part was not read'));
   later.catch(() => {});
   let isWritten = false;
-  machine.onSecond = () => {
+  machine.onSecondPart = () => {
     queueMicrotask(() => {
       later = node.command(5).finally(() => assert.equal(isWritten, false));
     });
@@ -341,7 +347,7 @@ test('commands are applied while a backup is written, and are not included in it
   isWritten = true;
   assert.equal(await advanceUntilSettled(clock, later), 5);
   await node.stop();
-  const next = await startParts({ clock, backup: path });
+  const next = await startStreamingNode({ clock, backup: path });
   assert.equal(await advanceUntilSettled(clock, next.node.query(null)), 10);
   await next.node.stop();
 });
@@ -351,9 +357,9 @@ test('stopping a node during a backup leaves the previous backup file intact', a
   const path = join(directory, 'backup');
   writeFileSync(path, 'an older backup');
   const clock = new VirtualClock();
-  const { node, machine } = await startParts({ clock });
+  const { node, machine } = await startStreamingNode({ clock });
   for (const byte of [1, 2, 3, 4]) await advanceUntilSettled(clock, node.command(byte));
-  machine.onSecond = () => queueMicrotask(() => void node.stop());
+  machine.onSecondPart = () => queueMicrotask(() => void node.stop());
   const backup = assert.rejects(advanceUntilSettled(clock, node.backup(path)), {
     reason: 'stopped',
   });
@@ -365,22 +371,22 @@ test('stopping a node during a backup leaves the previous backup file intact', a
 
 test('a backup in progress starts over when the node installs a snapshot from the leader', async (t) => {
   const path = join(directoryFor(t), 'backup');
-  const parts = new Parts();
+  const parts = new StreamingMachine();
   for (const byte of [1, 2, 3]) parts.apply(byte);
   const formats = withDefaults<number, number, Uint8Array>({ snapshot: bytesFormat });
   const machine = new TextMachine<number, undefined, number, Uint8Array>(parts, formats, false);
-  parts.onSecond = () => {
-    parts.onSecond = () => {};
-    queueMicrotask(() => machine.restore(new Uint8Array(Parts.bytes).fill(9)));
+  parts.onSecondPart = () => {
+    parts.onSecondPart = () => {};
+    queueMicrotask(() => machine.restore(new Uint8Array(StreamingMachine.bytes).fill(9)));
   };
-  let asked = 0;
+  let queries = 0;
   const backups = new Backups<undefined>({
     host: realHost,
     replica: {
       async submit(operation: Operation<Text, QueryRequest<undefined>>): Promise<Outcome<Text>> {
         assert.ok(operation.kind === 'query');
-        asked++;
-        return { kind: 'done', result: machine.query(operation.query), index: asLogIndex(asked) };
+        queries++;
+        return { kind: 'done', result: machine.query(operation.query), index: asLogIndex(queries) };
       },
     },
     machineVersion: 0,
@@ -388,8 +394,8 @@ test('a backup in progress starts over when the node installs a snapshot from th
     appliedIndex: () => 0,
   });
   assert.equal((await backups.write(path, { timeoutMs: 1000, limitMs: 1000 })).kind, 'done');
-  assert.equal(asked, 2);
-  const { node } = await startParts({ backup: path });
+  assert.equal(queries, 2);
+  const { node } = await startStreamingNode({ backup: path });
   assert.equal(await node.query(null), 9);
   await node.stop();
 });

@@ -39,12 +39,12 @@ export interface SumCluster {
   readonly clock: VirtualClock;
   readonly network: LocalNetwork;
   readonly nodes: SumNode[];
-  readonly start: (id: string, changes?: Partial<SumOptions>) => Promise<SumNode>;
+  readonly start: (id: string, overrides?: Partial<SumOptions>) => Promise<SumNode>;
 }
 
-export async function startSums(
-  changes: Partial<SumOptions> = {},
-  changesOf: (id: string) => Partial<SumOptions> = () => ({}),
+export async function startSumCluster(
+  overrides: Partial<SumOptions> = {},
+  overridesOf: (id: string) => Partial<SumOptions> = () => ({}),
 ): Promise<SumCluster> {
   const clock = new VirtualClock();
   const network = new LocalNetwork({ delayMs: 1 });
@@ -59,8 +59,8 @@ export async function startSums(
       network,
       clock,
       seed: seed++,
-      ...changes,
-      ...changesOf(id),
+      ...overrides,
+      ...overridesOf(id),
       ...more,
     });
   const nodes = await Promise.all(names.map((id) => start(id)));

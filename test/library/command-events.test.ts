@@ -5,7 +5,7 @@ import { test } from 'node:test';
 import { VirtualClock } from '../../src/lab/model/time/virtual-clock.ts';
 import { type LoggedCommand, startNode } from '../../src/library/index.ts';
 import { MemoryStore } from '../../src/persistence/index.ts';
-import { advanceUntilSettled, leaderOf, Sum, type SumNode, startSums } from './cluster.ts';
+import { advanceUntilSettled, leaderOf, Sum, type SumNode, startSumCluster } from './cluster.ts';
 
 type Event = readonly [command: number, result: number, index: number];
 
@@ -13,10 +13,10 @@ const reject = (): Promise<never> => Promise.reject(new Error('node not found'))
 
 test('onCommand reports every command once, in log order, on every node', async () => {
   const events = new Map<string, Event[]>();
-  const cluster = await startSums({}, (id) => {
-    const own: Event[] = [];
-    events.set(id, own);
-    return { observer: { onCommand: (...event) => void own.push(event) } };
+  const cluster = await startSumCluster({}, (id) => {
+    const nodeEvents: Event[] = [];
+    events.set(id, nodeEvents);
+    return { observer: { onCommand: (...event) => void nodeEvents.push(event) } };
   });
   const { clock, network, nodes } = cluster;
   const indices: number[] = [];

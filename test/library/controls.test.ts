@@ -9,18 +9,20 @@ import {
   leaderOf,
   type SumCluster,
   type SumNode,
-  startSums,
+  startSumCluster,
 } from './cluster.ts';
 
-interface Elected extends SumCluster {
+interface ClusterWithLeader extends SumCluster {
   readonly leader: SumNode;
   readonly follower: SumNode;
   readonly other: SumNode;
 }
 
 /** A cluster with a leader that all nodes know. */
-async function elected(changes: Parameters<typeof startSums>[0] = {}): Promise<Elected> {
-  const cluster = await startSums(changes);
+async function startWithLeader(
+  changes: Parameters<typeof startSumCluster>[0] = {},
+): Promise<ClusterWithLeader> {
+  const cluster = await startSumCluster(changes);
   for (const node of cluster.nodes) await advanceUntilSettled(cluster.clock, node.command(1));
   const leader = leaderOf(cluster);
   const [follower, other] = cluster.nodes.filter((node) => node !== leader);
@@ -31,7 +33,7 @@ async function elected(changes: Parameters<typeof startSums>[0] = {}): Promise<E
 const votersOf = (node: SumNode): string[] => [...node.status().membership.voters].sort();
 
 test('a follower forwards changeMembership to the leader', async () => {
-  const { clock, leader, follower, start } = await elected();
+  const { clock, leader, follower, start } = await startWithLeader();
   const d = await start('d', { isJoining: true });
   await advanceUntilSettled(clock, follower.changeMembership(['a', 'b', 'c', 'd']));
   assert.deepEqual(votersOf(leader), ['a', 'b', 'c', 'd']);
@@ -41,7 +43,7 @@ test('a follower forwards changeMembership to the leader', async () => {
 });
 
 test('a follower forwards transferLeadership to the leader, and can be the target itself', async () => {
-  const { clock, leader, follower, other } = await elected();
+  const { clock, leader, follower, other } = await startWithLeader();
   await advanceUntilSettled(clock, follower.transferLeadership(follower.id));
   await clock.advance(100);
   assert.equal(follower.status().role, 'leader');
@@ -53,7 +55,7 @@ test('a follower forwards transferLeadership to the leader, and can be the targe
 });
 
 test("the leader's rejection of a forwarded admin request reaches the caller unchanged", async () => {
-  const { clock, leader, follower } = await elected();
+  const { clock, leader, follower } = await startWithLeader();
   for (const node of [leader, follower]) {
     await assert.rejects(advanceUntilSettled(clock, node.changeMembership(['a', 'b', 'dd'])), {
       name: 'OperationError',
@@ -73,8 +75,8 @@ test("the leader's rejection of a forwarded admin request reaches the caller unc
 });
 
 test('a forwarded admin request is retransmitted if responses are lost, and executed only once', async () => {
-  const { clock, network, leader, follower, other } = await elected();
-  const asked = follower.transferLeadership(other.id);
+  const { clock, network, leader, follower, other } = await startWithLeader();
+  const request = follower.transferLeadership(other.id);
   // Isolate the follower after it has sent the request, so that the response is lost.
   await clock.advance(1);
   network.isolate(follower.id);
@@ -85,14 +87,14 @@ test('a forwarded admin request is retransmitted if responses are lost, and exec
   assert.equal(leader.status().role, 'leader', 'the original leader leads again, in a later term');
   const { currentTerm } = leader.status();
   network.heal();
-  await advanceUntilSettled(clock, asked);
+  await advanceUntilSettled(clock, request);
   await clock.advance(1000);
   const { role, currentTerm: later } = leader.status();
   assert.deepEqual([role, later], ['leader', currentTerm], 'the transfer is not executed twice');
 });
 
 test('an admin request sent to a deposed leader is retried on the next leader', async () => {
-  const { clock, network, leader, follower, other } = await elected();
+  const { clock, network, leader, follower, other } = await startWithLeader();
   network.isolate(follower.id);
   await advanceUntilSettled(clock, leader.transferLeadership(other.id));
   network.heal();
@@ -102,11 +104,11 @@ test('an admin request sent to a deposed leader is retried on the next leader', 
 });
 
 test('a forwarded admin request has an unknown outcome if the leader stops responding', async () => {
-  const { clock, leader, follower } = await elected({ timeoutMs: 1000 });
-  const asked = follower.changeMembership(['a', 'b']);
+  const { clock, leader, follower } = await startWithLeader({ timeoutMs: 1000 });
+  const request = follower.changeMembership(['a', 'b']);
   await clock.advance(0);
   const stopping = leader.stop();
-  await assert.rejects(advanceUntilSettled(clock, asked), {
+  await assert.rejects(advanceUntilSettled(clock, request), {
     reason: 'leadershipLost',
     mayHaveHappened: true,
     message: new RegExp(
@@ -117,7 +119,7 @@ test('a forwarded admin request has an unknown outcome if the leader stops respo
 });
 
 test('an admin request fails with mayHaveHappened false if there is no leader', async () => {
-  const { clock, leader, follower, other } = await elected({ timeoutMs: 1000 });
+  const { clock, leader, follower, other } = await startWithLeader({ timeoutMs: 1000 });
   await advanceUntilSettled(clock, Promise.all([leader.stop(), other.stop()]));
   await clock.advance(2000);
   await assert.rejects(advanceUntilSettled(clock, follower.changeMembership(['a', 'b'])), {
@@ -127,10 +129,10 @@ test('an admin request fails with mayHaveHappened false if there is no leader', 
 });
 
 test('a stopping node fails its forwarded admin requests, and reports whether they may have run', async () => {
-  const { clock, network, leader, follower } = await elected();
-  const asked = follower.changeMembership(['a', 'b', 'c']);
+  const { clock, network, leader, follower } = await startWithLeader();
+  const request = follower.changeMembership(['a', 'b', 'c']);
   network.isolate(leader.id);
-  const rejected = assert.rejects(asked, { reason: 'stopped', mayHaveHappened: true });
+  const rejected = assert.rejects(request, { reason: 'stopped', mayHaveHappened: true });
   await advanceUntilSettled(clock, follower.stop());
   await rejected;
   await assert.rejects(follower.transferLeadership(), {
@@ -140,7 +142,7 @@ test('a stopping node fails its forwarded admin requests, and reports whether th
 });
 
 test('a node can request its own removal from the cluster', async () => {
-  const { clock, leader, follower, other } = await elected();
+  const { clock, leader, follower, other } = await startWithLeader();
   await advanceUntilSettled(clock, follower.changeMembership([leader.id, other.id]));
   assert.deepEqual(votersOf(leader), [leader.id, other.id].sort());
   await advanceUntilSettled(clock, follower.stop());
@@ -157,7 +159,7 @@ test('a malformed control message from a peer is rejected', () => {
     request: { kind: 'changeMembership', voters: ['a'], learners: [] },
   } as const;
   assert.deepEqual(parseControl(encodeControl(valid)), valid);
-  const spoilt: readonly object[] = [
+  const malformed: readonly object[] = [
     { ...valid, term: -1 },
     { ...valid, life: 'x' },
     { ...valid, request: null },
@@ -168,7 +170,7 @@ test('a malformed control message from a peer is rejected', () => {
     { ...attempt, kind: 'other' },
     [],
   ];
-  for (const message of spoilt) {
+  for (const message of malformed) {
     assert.throws(() => parseControl(Buffer.from(JSON.stringify(message))), {
       name: 'FieldFault',
     });
@@ -177,7 +179,7 @@ test('a malformed control message from a peer is rejected', () => {
 });
 
 test('on a high-latency network, changeMembership succeeds right after a leadership transfer', async () => {
-  const { clock, nodes } = await startSums({ network: new LocalNetwork({ delayMs: 300 }) });
+  const { clock, nodes } = await startSumCluster({ network: new LocalNetwork({ delayMs: 300 }) });
   await clock.advance(30_000);
   const [next, other] = nodes.filter(({ id, leader }) => id !== leader) as [SumNode, SumNode];
   await advanceUntilSettled(clock, other.transferLeadership(next.id));
@@ -186,7 +188,7 @@ test('on a high-latency network, changeMembership succeeds right after a leaders
 
 test('the default operation timeout scales with the election timeout, but an explicit one does not', async () => {
   const settings = { electionTimeoutTicks: { min: 500, max: 1000 } };
-  const { clock, network, nodes } = await startSums({ settings });
+  const { clock, network, nodes } = await startSumCluster({ settings });
   await clock.advance(30_000);
   const leader = nodes.find(({ id, leader }) => id === leader) as SumNode;
   const follower = nodes.find((node) => node !== leader) as SumNode;

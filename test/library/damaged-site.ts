@@ -23,7 +23,7 @@ type OptionsOf<C, Q, R, S> = (
   directory: string,
 ) => Pick<NodeOptions<C, Q, R, S>, 'machine'> & Partial<NodeOptions<C, Q, R, S>>;
 
-export class Site<C, Q, R, S> {
+export class TcpCluster<C, Q, R, S> {
   readonly root: string = mkdtempSync(join(tmpdir(), 'raftwright-test-'));
   addresses: { readonly [node: string]: string } = {};
   /** The release with which nodes start. */
@@ -50,13 +50,16 @@ export class Site<C, Q, R, S> {
   }
 
   /** Bootstraps the cluster, and submits the command once through each node. */
-  async found(command: C, more: Partial<NodeOptions<C, Q, R, S>> = {}): Promise<void> {
+  async bootstrap(command: C, overrides: Partial<NodeOptions<C, Q, R, S>> = {}): Promise<void> {
     this.addresses = await freeAddresses(...this.#nodes);
-    const all = await Promise.all(this.#nodes.map((id) => this.start(id, more)));
+    const all = await Promise.all(this.#nodes.map((id) => this.start(id, overrides)));
     for (const node of all) await node.command(command, longTimeout);
   }
 
-  async start(id: string, more: Partial<NodeOptions<C, Q, R, S>> = {}): Promise<RaftNode<C, Q, R>> {
+  async start(
+    id: string,
+    overrides: Partial<NodeOptions<C, Q, R, S>> = {},
+  ): Promise<RaftNode<C, Q, R>> {
     await this.#running.get(id)?.stop();
     const events: DamageEvent[] = [];
     const registry = new Registry();
@@ -69,8 +72,8 @@ export class Site<C, Q, R, S> {
       network: new this.library.TcpNetwork({ addresses: this.addresses }),
       metrics: { registry, version: '1' },
       ...this.#optionsOf(join(this.root, id)),
-      ...more,
-      observer: { onDamage: (event) => events.push(event), ...more.observer },
+      ...overrides,
+      observer: { onDamage: (event) => events.push(event), ...overrides.observer },
     });
     this.#running.set(id, node);
     return node;
@@ -85,13 +88,13 @@ export class Site<C, Q, R, S> {
   }
 
   /** The kinds of a node's `onDamage` events. `waiting` is omitted, because it depends on the speed of the host. */
-  stepsOf(id: string): string[] {
+  eventKindsOf(id: string): string[] {
     return this.eventsOf(id).flatMap(({ kind }) => (kind === 'waiting' ? [] : kind));
   }
 
-  untilReported(id: string, wanted: RegExp): Promise<void> {
-    return until(`${id} reports ${wanted}`, () =>
-      this.eventsOf(id).some(({ message }) => wanted.test(message)),
+  untilReported(id: string, pattern: RegExp): Promise<void> {
+    return until(`${id} reports ${pattern}`, () =>
+      this.eventsOf(id).some(({ message }) => pattern.test(message)),
     );
   }
 
@@ -105,30 +108,30 @@ export class Site<C, Q, R, S> {
   }
 
   /** Flips a bit in an early record of a node's log. */
-  damageLog(id: string): Promise<void> {
-    return flipBit(firstOf(join(this.root, id), '.wal'), 250);
+  corruptLog(id: string): Promise<void> {
+    return flipBit(firstFileEndingIn(join(this.root, id), '.wal'), 250);
   }
 
   /** The quarantine folders of a node. */
-  foldersOf(id: string): string[] {
+  quarantineFoldersOf(id: string): string[] {
     const folder = join(this.root, id, 'damaged');
-    return existsSync(folder) ? allOf(folder, '') : [];
+    return existsSync(folder) ? filesEndingIn(folder, '') : [];
   }
 
   /** The cluster ID that is stored in a node's directory. */
-  clusterOf(id: string): string {
+  clusterIdOf(id: string): string {
     return JSON.parse(readFileSync(join(this.root, id, 'cluster.json'), 'utf8')).state.cluster.id;
   }
 }
 
-export const allOf = (directory: string, suffix: string): string[] =>
+export const filesEndingIn = (directory: string, suffix: string): string[] =>
   readdirSync(directory)
     .filter((name) => name.endsWith(suffix))
     .sort()
     .map((name) => join(directory, name));
 
-export const firstOf = (directory: string, suffix: string): string =>
-  allOf(directory, suffix)[0] ?? assert.fail(`${directory} has no ${suffix}`);
+export const firstFileEndingIn = (directory: string, suffix: string): string =>
+  filesEndingIn(directory, suffix)[0] ?? assert.fail(`${directory} has no ${suffix}`);
 
 export async function flipBit(path: string, position: number): Promise<void> {
   const file = await open(path, 'r+');

@@ -13,7 +13,7 @@ import { Sum, type SumNode, type SumOptions } from './cluster.ts';
 const longTimeout = { timeoutMs: 600_000 };
 
 /** Prepares addresses and data directories for the nodes, and returns functions that control them. */
-async function site(t: TestContext, nodes = ['a', 'b', 'c']) {
+async function createCluster(t: TestContext, nodes = ['a', 'b', 'c']) {
   const root = await mkdtemp(join(tmpdir(), 'raftwright-test-'));
   const addresses = await freeAddresses(...nodes);
   const running = new Map<string, SumNode>();
@@ -22,7 +22,7 @@ async function site(t: TestContext, nodes = ['a', 'b', 'c']) {
     await Promise.all([...running.values()].map((node) => node.stop()));
     await rm(root, { recursive: true });
   });
-  const start = async (id: string, more: Partial<SumOptions> = {}): Promise<SumNode> => {
+  const start = async (id: string, overrides: Partial<SumOptions> = {}): Promise<SumNode> => {
     await running.get(id)?.stop();
     standings.delete(id);
     const node = await startNode({
@@ -33,7 +33,7 @@ async function site(t: TestContext, nodes = ['a', 'b', 'c']) {
       storage: { directory: join(root, id) },
       network: new TcpNetwork({ addresses }),
       observer: { onStanding: (standing) => standings.set(id, standing) },
-      ...more,
+      ...overrides,
     });
     running.set(id, node);
     return node;
@@ -48,13 +48,13 @@ async function site(t: TestContext, nodes = ['a', 'b', 'c']) {
   const earlier = (): Network => {
     const network = new TcpNetwork({ addresses });
     const { maxMessageBytes } = network;
-    return { maxMessageBytes, open: ({ gate: _, ...place }) => network.open(place) };
+    return { maxMessageBytes, open: ({ gate: _, ...endpoint }) => network.open(endpoint) };
   };
   return { root, running, start, untilStanding, wipe, earlier };
 }
 
 test('a wiped node is excluded from the cluster, reports why, and rejoins with rejoinAs', async (t) => {
-  const { start, untilStanding, wipe, running } = await site(t);
+  const { start, untilStanding, wipe, running } = await createCluster(t);
   const [a] = await Promise.all([start('a'), start('b'), start('c')]);
   await untilStanding('admitted', 'a', 'b', 'c');
   await a.command(5, longTimeout);
@@ -79,7 +79,7 @@ test('a wiped node is excluded from the cluster, reports why, and rejoins with r
 });
 
 test('a cluster from an earlier release gets its ID once all nodes are upgraded, and loses no command', async (t) => {
-  const { start, untilStanding, wipe, earlier } = await site(t);
+  const { start, untilStanding, wipe, earlier } = await createCluster(t);
   const ids = ['a', 'b', 'c'];
   const [a] = await Promise.all(ids.map((id) => start(id, { network: earlier() })));
   await a?.command(1, longTimeout);
@@ -95,18 +95,18 @@ test('a cluster from an earlier release gets its ID once all nodes are upgraded,
 });
 
 test('a node reads format 1 of cluster.json, and reports the cause if the file is invalid', async (t) => {
-  const { root, start } = await site(t, ['a']);
+  const { root, start } = await createCluster(t, ['a']);
   const directory = join(root, 'a');
   const file = join(directory, 'cluster.json');
   await cp(repositoryFile('test/library/identified-store'), directory, { recursive: true });
   const text = await readFile(file, 'utf8');
-  for (const [spoilt, cause] of [
+  for (const [invalidText, cause] of [
     ['', /cluster\.json is damaged.*wal verify/],
     [text.replace('true', 'false'), /its checksum is wrong/],
     [text.replace(/"format": ?1/, '"format":3'), /is damaged: its format version is corrupt/],
     ['{"format":2,"state":{},"checksum":0}', /unsupported format 2/],
   ] as const) {
-    await writeFile(file, spoilt);
+    await writeFile(file, invalidText);
     await assert.rejects(start('a'), cause);
     const verified = await run(repositoryFile('bin/raftwright'), ['wal', 'verify', directory]);
     assert.equal(verified.status, 1);

@@ -11,7 +11,7 @@ import {
   type SumCluster,
   type SumNode,
   type SumOptions,
-  startSums,
+  startSumCluster,
 } from './cluster.ts';
 
 /** A faulty state machine whose state does not depend only on its commands. */
@@ -33,7 +33,7 @@ class DivergingSum extends Sum {
 interface ObservedCluster {
   readonly cluster: SumCluster;
   /** The divergences reported to each node. */
-  readonly told: { readonly [id: string]: Divergence[] };
+  readonly reported: { readonly [id: string]: Divergence[] };
 }
 
 /** Starts three nodes. `errors` gives the amount by which a node miscounts each command. */
@@ -41,23 +41,24 @@ async function startDiverging(
   errors: { readonly [id: string]: () => number },
   changes: Partial<SumOptions> = {},
 ): Promise<ObservedCluster> {
-  const told: { readonly [id: string]: Divergence[] } = { a: [], b: [], c: [] };
-  const cluster = await startSums(changes, (id) => ({
+  const reported: { readonly [id: string]: Divergence[] } = { a: [], b: [], c: [] };
+  const cluster = await startSumCluster(changes, (id) => ({
     machine: () => new DivergingSum(errors[id] ?? (() => 0)),
-    observer: { onDiverged: (divergence) => told[id]?.push(divergence) },
+    observer: { onDiverged: (divergence) => reported[id]?.push(divergence) },
   }));
   for (let amount = 1; amount <= 3; amount++) {
     await advanceUntilSettled(cluster.clock, cluster.nodes[0]?.command(amount) ?? Promise.reject());
   }
   await cluster.clock.advance(15_000);
-  return { cluster, told };
+  return { cluster, reported };
 }
 
-const haltOf = (node: SumNode | undefined): string | null => node?.status().haltReason ?? null;
+const haltReasonOf = (node: SumNode | undefined): string | null =>
+  node?.status().haltReason ?? null;
 
 test('nodes with equal states report no divergence, and the log of an idle cluster does not grow', async () => {
-  const { cluster, told } = await startDiverging({}, { machineVersion: 1 });
-  assert.deepEqual(told, { a: [], b: [], c: [] });
+  const { cluster, reported } = await startDiverging({}, { machineVersion: 1 });
+  assert.deepEqual(reported, { a: [], b: [], c: [] });
   const [a] = cluster.nodes;
   const { lastIndex } = a?.status() ?? {};
   await cluster.clock.advance(60_000);
@@ -65,16 +66,16 @@ test('nodes with equal states report no divergence, and the log of an idle clust
 });
 
 test('a node whose state differs from a majority stops, and says what differs', async () => {
-  const { cluster, told } = await startDiverging({ b: () => 1 }, { machineVersion: 1 });
+  const { cluster, reported } = await startDiverging({ b: () => 1 }, { machineVersion: 1 });
   const [a, b, c] = cluster.nodes;
   assert.match(
-    haltOf(b) ?? '',
+    haltReasonOf(b) ?? '',
     /^the machines have diverged .* at index \d+ of the log: the values or results of b differ .*replace the node/,
   );
-  assert.deepEqual([haltOf(a), haltOf(c)], [null, null]);
+  assert.deepEqual([haltReasonOf(a), haltReasonOf(c)], [null, null]);
   assert.equal(await advanceUntilSettled(cluster.clock, a?.query('sum') ?? Promise.reject()), 6);
   for (const id of ['a', 'c']) {
-    const [divergence, ...more] = told[id] ?? [];
+    const [divergence, ...more] = reported[id] ?? [];
     assert.deepEqual([divergence?.nodes, more.length], [['b'], 0]);
     assert.notEqual(divergence?.hashes['b'], divergence?.majority);
     assert.equal(divergence?.hashes['a'], divergence?.majority);
@@ -82,26 +83,26 @@ test('a node whose state differs from a majority stops, and says what differs', 
 });
 
 test('a diverged node without machineVersion is reported to all observers, and keeps running', async () => {
-  const { cluster, told } = await startDiverging({ b: () => 1 });
+  const { cluster, reported } = await startDiverging({ b: () => 1 });
   for (const node of cluster.nodes) {
-    assert.equal(haltOf(node), null);
+    assert.equal(haltReasonOf(node), null);
     assert.deepEqual(
-      told[node.id]?.map(({ nodes }) => nodes),
+      reported[node.id]?.map(({ nodes }) => nodes),
       [['b']],
     );
   }
 });
 
 test('if no majority has the same state, all nodes report the divergence and none stops', async () => {
-  let chance = 1;
-  const error = (): number => chance++;
-  const { cluster, told } = await startDiverging(
+  let nextError = 1;
+  const error = (): number => nextError++;
+  const { cluster, reported } = await startDiverging(
     { a: error, b: error, c: error },
     { machineVersion: 1 },
   );
   for (const node of cluster.nodes) {
-    assert.equal(haltOf(node), null);
-    const [divergence] = told[node.id] ?? [];
+    assert.equal(haltReasonOf(node), null);
+    const [divergence] = reported[node.id] ?? [];
     assert.deepEqual([...(divergence?.nodes ?? [])].sort(), ['a', 'b', 'c']);
     assert.equal(divergence?.majority, null);
     assert.match(divergence?.message ?? '', /no majority agrees/);
@@ -109,18 +110,18 @@ test('if no majority has the same state, all nodes report the divergence and non
 });
 
 test('states are not compared with compareStates: false', async () => {
-  const { cluster, told } = await startDiverging({ b: () => 1 }, { compareStates: false });
-  assert.deepEqual(told, { a: [], b: [], c: [] });
-  assert.equal(haltOf(cluster.nodes[1]), null);
+  const { cluster, reported } = await startDiverging({ b: () => 1 }, { compareStates: false });
+  assert.deepEqual(reported, { a: [], b: [], c: [] });
+  assert.equal(haltReasonOf(cluster.nodes[1]), null);
 });
 
 /** Starts one node, lets it record a state hash, and restarts it with a machine that behaves differently. */
-async function startChanged(version: Partial<SumOptions>): Promise<{
+async function restartWithChangedMachine(version: Partial<SumOptions>): Promise<{
   readonly node: SumNode;
-  readonly told: readonly Divergence[];
+  readonly reported: readonly Divergence[];
 }> {
   const clock = new VirtualClock();
-  const told: Divergence[] = [];
+  const reported: Divergence[] = [];
   const start = (error: number): Promise<SumNode> =>
     startNode({
       id: 'a',
@@ -129,29 +130,29 @@ async function startChanged(version: Partial<SumOptions>): Promise<{
       clock,
       ...version,
       machine: () => new DivergingSum(() => error),
-      observer: { onDiverged: (divergence) => told.push(divergence) },
+      observer: { onDiverged: (divergence) => reported.push(divergence) },
     });
   const storage = { store: new MemoryStore<LoggedCommand>() };
   const before = await start(0);
   await advanceUntilSettled(clock, before.command(5));
   await clock.advance(10_000);
   await before.stop();
-  assert.deepEqual(told, []);
+  assert.deepEqual(reported, []);
   const node = await start(1);
   await clock.advance(10_000);
-  return { node, told };
+  return { node, reported };
 }
 
 test('a node halts on log replay if its state machine changed without a new machineVersion', async () => {
-  const { node } = await startChanged({ machineVersion: 1 });
-  assert.match(haltOf(node) ?? '', /of a differ .*changed without a new machineV/);
+  const { node } = await restartWithChangedMachine({ machineVersion: 1 });
+  assert.match(haltReasonOf(node) ?? '', /of a differ .*changed without a new machineV/);
 });
 
 test('a changed state machine without machineVersion keeps running, and reports the divergence', async () => {
-  const { node, told } = await startChanged({});
-  assert.equal(haltOf(node), null);
+  const { node, reported } = await restartWithChangedMachine({});
+  assert.equal(haltReasonOf(node), null);
   assert.deepEqual(
-    told.map(({ nodes }) => nodes),
+    reported.map(({ nodes }) => nodes),
     [['a']],
   );
 });

@@ -6,7 +6,7 @@ import { test } from 'node:test';
 import * as current from '../../src/library/index.ts';
 import { earlierLibrary, releases } from '../store/server/earlier-version.ts';
 import { eventLoopClock, until } from '../transport/tcp-helpers.ts';
-import { longTimeout, Site } from './damaged-site.ts';
+import { longTimeout, TcpCluster } from './damaged-site.ts';
 
 const earlier = await earlierLibrary(releases['0.5.0']);
 
@@ -37,36 +37,36 @@ const note = { text: 'a' };
 
 test('nodes of 0.5.0 can be upgraded one at a time, and downgraded again', async (t) => {
   const divergences: current.Divergence[] = [];
-  const more = {
+  const overrides = {
     settings: { snapshotEntries: 12 },
     observer: { onDiverged: (divergence: current.Divergence) => divergences.push(divergence) },
   };
-  const site = new Site(t, options);
-  site.library = earlier;
-  await site.found(note, more);
+  const cluster = new TcpCluster(t, options);
+  cluster.library = earlier;
+  await cluster.bootstrap(note, overrides);
   await until(
     'all nodes have reported machine version 2',
-    () => site.nodeOf('a').commandVersion === 2,
+    () => cluster.nodeOf('a').commandVersion === 2,
   );
-  site.library = current;
+  cluster.library = current;
   for (const id of 'abc') {
-    const node = await site.start(id, more);
+    const node = await cluster.start(id, overrides);
     assert.equal(await node.command(note, longTimeout), 2);
     // Wait long enough for nodes of the two releases to compare their states.
     await new Promise<void>((resolve) => eventLoopClock.after(7000, resolve));
   }
-  site.library = earlier;
-  const downgraded = await site.start('a', more);
+  cluster.library = earlier;
+  const downgraded = await cluster.start('a', overrides);
   assert.equal(await downgraded.query(null, longTimeout), 6);
   assert.deepEqual(divergences, []);
 });
 
 test('a cluster that halted under 0.5.0 on an undefined snapshot field starts after an upgrade', async (t) => {
-  const site = new Site(t, options, ['a']);
-  site.library = earlier;
-  await site.found({});
-  assert.match(`${await site.nodeOf('a').stopped}`, /text is undefined/);
-  site.library = current;
+  const cluster = new TcpCluster(t, options, ['a']);
+  cluster.library = earlier;
+  await cluster.bootstrap({});
+  assert.match(`${await cluster.nodeOf('a').stopped}`, /text is undefined/);
+  cluster.library = current;
   const versions: number[] = [];
   class Logging extends Notes {
     override apply(command: { text?: string }, version = 0): number {
@@ -74,7 +74,7 @@ test('a cluster that halted under 0.5.0 on an undefined snapshot field starts af
       return super.apply(command, version);
     }
   }
-  const node = await site.start('a', { machine: () => new Logging() });
+  const node = await cluster.start('a', { machine: () => new Logging() });
   await node.command(note, longTimeout);
   assert.deepEqual(versions, [0, 2], 'the logged command keeps the version that 0.5.0 gave it');
 });
@@ -86,25 +86,25 @@ test('a node that halted under 0.5.0 on a differently ordered snapshot starts af
     }
   }
   const reversed = { machine: () => new Reversed() };
-  const site = new Site(t, options);
-  site.library = earlier;
-  await site.found(note);
-  const stopping = await site.start('c', reversed);
-  await site.nodeOf('a').command({ text: 'b' }, longTimeout);
+  const cluster = new TcpCluster(t, options);
+  cluster.library = earlier;
+  await cluster.bootstrap(note);
+  const stopping = await cluster.start('c', reversed);
+  await cluster.nodeOf('a').command({ text: 'b' }, longTimeout);
   assert.match(`${await stopping.stopped}`, /different states/);
-  site.library = current;
-  assert.equal(await (await site.start('c', reversed)).query(null, longTimeout), 4);
+  cluster.library = current;
+  assert.equal(await (await cluster.start('c', reversed)).query(null, longTimeout), 4);
 });
 
 test('a backup and a directory of 0.5.0 are restored with their machine version', async (t) => {
-  const site = new Site(t, options, ['a']);
-  site.library = earlier;
-  await site.found(note);
-  await site.nodeOf('a').backup(join(site.root, 'backup'), longTimeout);
-  site.library = current;
+  const cluster = new TcpCluster(t, options, ['a']);
+  cluster.library = earlier;
+  await cluster.bootstrap(note);
+  await cluster.nodeOf('a').backup(join(cluster.root, 'backup'), longTimeout);
+  cluster.library = current;
   for (const source of ['backup', 'a']) {
-    const backup = join(site.root, source);
-    const node = await site.start('a', { backup, cluster: 'new', storage: 'memory' });
+    const backup = join(cluster.root, source);
+    const node = await cluster.start('a', { backup, cluster: 'new', storage: 'memory' });
     assert.equal(await node.command(note, longTimeout), 2);
     assert.equal(await node.query(null, longTimeout), 2);
   }

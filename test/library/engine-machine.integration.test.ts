@@ -77,12 +77,12 @@ test('a node that needs a second snapshot gets only the files that are new', asy
   let bytesForC = 0;
   const { start, stop } = clusterFor(t, {
     maxMessageBytes: inner.maxMessageBytes,
-    open: (place) =>
+    open: (endpoint) =>
       inner.open({
-        ...place,
+        ...endpoint,
         receive(from, message) {
-          if (place.id === 'c') bytesForC += message.length;
-          place.receive(from, message);
+          if (endpoint.id === 'c') bytesForC += message.length;
+          endpoint.receive(from, message);
         },
       }),
   });

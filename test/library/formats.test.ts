@@ -4,7 +4,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { VirtualClock } from '../../src/lab/model/time/virtual-clock.ts';
 import { bytesFormat, jsonFormat, startNode } from '../../src/library/index.ts';
-import { advanceUntilSettled, leaderOf, Sum, startSums } from './cluster.ts';
+import { advanceUntilSettled, leaderOf, Sum, startSumCluster } from './cluster.ts';
 
 /** A command format that accepts only numbers up to a limit. */
 const upTo = (max: number) =>
@@ -14,12 +14,12 @@ const upTo = (max: number) =>
   });
 
 test('a command that the leader cannot decode is not appended, whichever node submits it', async () => {
-  const faults: string[] = [];
+  const errors: string[] = [];
   const observer = {
-    onMalformedMessage: (from: string, fault: string) => faults.push(`${from}: ${fault}`),
+    onMalformedMessage: (from: string, fault: string) => errors.push(`${from}: ${fault}`),
   };
   const old = { formats: { command: upTo(10) }, observer };
-  const cluster = await startSums(old);
+  const cluster = await startSumCluster(old);
   const { clock, nodes, start } = cluster;
   await advanceUntilSettled(clock, nodes[0]?.command(1) ?? Promise.reject());
   const d = await start('d', { isJoining: true, formats: { command: upTo(20) } });
@@ -29,7 +29,7 @@ test('a command that the leader cannot decode is not appended, whichever node su
     reason: 'timedOut',
     mayHaveHappened: true,
   });
-  assert.match(faults[0] ?? '', /^d: a command cannot be read: a command is a number up to 10/);
+  assert.match(errors[0] ?? '', /^d: a command cannot be read: a command is a number up to 10/);
   // No node has stopped.
   const sums = nodes.map((node) => node.command(1));
   assert.deepEqual([...(await advanceUntilSettled(clock, Promise.all(sums)))].sort(), [2, 3, 4]);

@@ -6,13 +6,13 @@ import { type TestContext, test } from 'node:test';
 import type { MachineEngine } from '../../src/lsm/index.ts';
 import { type Disk, nodeDisk } from '../../src/persistence/index.ts';
 import { until } from '../transport/tcp-helpers.ts';
-import { allOf, flipBit, longTimeout, Site } from './damaged-site.ts';
+import { filesEndingIn, flipBit, longTimeout, TcpCluster } from './damaged-site.ts';
 import { Words } from './words.ts';
 
 const value = (at: number): string => `value ${at}`.padEnd(200);
 
 /** The directories whose tables cannot be read. */
-const failing = new Set<string>();
+const unreadableDirectories = new Set<string>();
 
 function diskAt(path: string): Disk {
   const disk = nodeDisk(path);
@@ -22,16 +22,17 @@ function diskAt(path: string): Disk {
     const file = await openToRead(name);
     return {
       close: () => file.close(),
-      read: (...part) => (failing.has(path) ? Promise.reject(error) : file.read(...part)),
+      read: (...part) =>
+        unreadableDirectories.has(path) ? Promise.reject(error) : file.read(...part),
     };
   };
   return disk;
 }
 
-async function words(t: TestContext, rejoinAs?: 'voter') {
+async function startCluster(t: TestContext, rejoinAs?: 'voter') {
   // startNode creates several state machine instances, and runs the first one.
   const engines = new Map<string, MachineEngine>();
-  const site = new Site(t, (directory) => {
+  const cluster = new TcpCluster(t, (directory) => {
     let isFirst = true;
     const machine = (): Words => {
       const created = new Words(`${directory}-words`, diskAt(`${directory}-words`));
@@ -46,66 +47,66 @@ async function words(t: TestContext, rejoinAs?: 'voter') {
     };
   });
   t.after(() => Promise.all([...engines.values()].map((engine) => engine.close())));
-  await site.found(['first', '']);
+  await cluster.bootstrap(['first', '']);
   for (let at = 0; at < 50; at++)
-    await site.nodeOf('c').command([`key ${at}`, value(at)], longTimeout);
-  const engine = engines.get(join(site.root, 'c')) ?? assert.fail();
+    await cluster.nodeOf('c').command([`key ${at}`, value(at)], longTimeout);
+  const engine = engines.get(join(cluster.root, 'c')) ?? assert.fail();
   await engine.engine.flush();
   await engine.engine.compacted();
-  const tables = join(site.root, 'c-words');
+  const tables = join(cluster.root, 'c-words');
   const damageTables = async (): Promise<void> => {
-    for (const table of allOf(tables, '.table')) await flipBit(table, 10).catch(() => {});
+    for (const table of filesEndingIn(tables, '.table')) await flipBit(table, 10).catch(() => {});
   };
-  return { site, engine, tables, damageTables };
+  return { site: cluster, engine, tables, damageTables };
 }
 
 test('a node repairs itself when a scrub finds a corrupt SSTable, and keeps its state machine object', async (t) => {
-  const { site, engine, tables, damageTables } = await words(t, 'voter');
+  const { site: cluster, engine, tables, damageTables } = await startCluster(t, 'voter');
   await damageTables();
-  await site.untilReported('c', /intact again/);
-  assert.match(site.eventsOf('c')[0]?.where ?? '', /c-words\/\d+\.table/);
+  await cluster.untilReported('c', /intact again/);
+  assert.match(cluster.eventsOf('c')[0]?.where ?? '', /c-words\/\d+\.table/);
   for (let at = 0; at < 50; at++)
-    assert.equal(await site.nodeOf('c').query(`key ${at}`, longTimeout), value(at));
+    assert.equal(await cluster.nodeOf('c').query(`key ${at}`, longTimeout), value(at));
   assert.ok(await engine.engine.get(Buffer.from('key 7')));
-  const [folder = ''] = allOf(join(tables, 'damaged'), 'Z');
-  assert.notDeepEqual(allOf(folder, '.table'), []);
+  const [folder = ''] = filesEndingIn(join(tables, 'damaged'), 'Z');
+  assert.notDeepEqual(filesEndingIn(folder, '.table'), []);
 });
 
 test('a node repairs itself when a command reads a corrupt SSTable', async (t) => {
-  const { site, damageTables } = await words(t, 'voter');
+  const { site: cluster, damageTables } = await startCluster(t, 'voter');
   await damageTables();
-  await site.nodeOf('a').submit({ kind: 'command', command: ['first', 'new'] }, longTimeout);
-  await site.untilReported('c', /intact again/);
-  assert.equal(await site.nodeOf('c').query('first', longTimeout), 'new');
+  await cluster.nodeOf('a').submit({ kind: 'command', command: ['first', 'new'] }, longTimeout);
+  await cluster.untilReported('c', /intact again/);
+  assert.equal(await cluster.nodeOf('c').query('first', longTimeout), 'new');
 });
 
 test('a corrupt SSTable halts a node with advice to set rejoinAs, and the node heals once it is set', async (t) => {
-  const { site, engine, damageTables } = await words(t);
+  const { site: cluster, engine, damageTables } = await startCluster(t);
   await damageTables();
-  await site.nodeOf('a').command(['first', 'new'], longTimeout);
+  await cluster.nodeOf('a').command(['first', 'new'], longTimeout);
   assert.match(
-    (await site.nodeOf('c').stopped) ?? '',
+    (await cluster.nodeOf('c').stopped) ?? '',
     /^\S+\.table.* is damaged: .*the option rejoinAs/,
   );
   await engine.close();
-  const c = await site.start('c', { rejoinAs: 'voter' });
-  await site.untilReported('c', /intact again/);
+  const c = await cluster.start('c', { rejoinAs: 'voter' });
+  await cluster.untilReported('c', /intact again/);
   assert.equal(await c.query('first', longTimeout), 'new');
 });
 
 test('a node retries an unreadable SSTable, and continues with the same files', async (t) => {
-  const { site, tables } = await words(t, 'voter');
-  failing.add(tables);
-  await site.nodeOf('a').submit({ kind: 'command', command: ['first', 'new'] }, longTimeout);
-  await site.untilReported('c', /\.table cannot be read: EIO/);
-  await until('c has stopped its replica', () => site.nodeOf('c').leader === null);
-  assert.match(site.probe('c', 'readyz'), /cannot be read/);
-  assert.equal(site.probe('c', 'livez'), '');
-  failing.delete(tables);
-  await site.nodeOf('c').ready;
-  assert.equal(await site.nodeOf('c').query('first', longTimeout), 'new');
+  const { site: cluster, tables } = await startCluster(t, 'voter');
+  unreadableDirectories.add(tables);
+  await cluster.nodeOf('a').submit({ kind: 'command', command: ['first', 'new'] }, longTimeout);
+  await cluster.untilReported('c', /\.table cannot be read: EIO/);
+  await until('c has stopped its replica', () => cluster.nodeOf('c').leader === null);
+  assert.match(cluster.probe('c', 'readyz'), /cannot be read/);
+  assert.equal(cluster.probe('c', 'livez'), '');
+  unreadableDirectories.delete(tables);
+  await cluster.nodeOf('c').ready;
+  assert.equal(await cluster.nodeOf('c').query('first', longTimeout), 'new');
   assert.deepEqual(
-    [[...new Set(site.stepsOf('c'))], site.foldersOf('c')],
+    [[...new Set(cluster.eventKindsOf('c'))], cluster.quarantineFoldersOf('c')],
     [['unreadable', 'healed'], []],
   );
 });

@@ -12,10 +12,10 @@ import {
   Sum,
   type SumCluster,
   type SumNode,
-  startSums,
+  startSumCluster,
 } from './cluster.ts';
 
-interface Watched extends SumCluster {
+interface MonitoredCluster extends SumCluster {
   /** The response of a node's `/livez` or `/readyz`: `ok`, or the failing checks. */
   readonly probe: (node: SumNode, name: 'livez' | 'readyz') => Promise<string>;
   /** The value of a metric without labels, or of one role. */
@@ -23,7 +23,7 @@ interface Watched extends SumCluster {
 }
 
 /** Nodes whose registries are served as docs/library/monitoring.md describes. */
-async function startWatched(t: TestContext): Promise<Watched> {
+async function startMonitoredCluster(t: TestContext): Promise<MonitoredCluster> {
   const ports = new Map<string, number>();
   const registries = new Map(['a', 'b', 'c', 'd'].map((id) => [id, new Registry()]));
   for (const [id, registry] of registries) {
@@ -35,7 +35,7 @@ async function startWatched(t: TestContext): Promise<Watched> {
   const metricsOf = (id: string) => ({
     metrics: { registry: registries.get(id) ?? new Registry(), version: '1' },
   });
-  const cluster = await startSums({}, metricsOf);
+  const cluster = await startSumCluster({}, metricsOf);
   const read = async (node: SumNode, path: string): Promise<string> =>
     await (await fetch(`http://127.0.0.1:${ports.get(node.id)}/${path}`)).text();
   return {
@@ -49,14 +49,18 @@ async function startWatched(t: TestContext): Promise<Watched> {
   };
 }
 
-async function elected(cluster: SumCluster): Promise<{ leader: SumNode; others: SumNode[] }> {
+async function electLeader(cluster: SumCluster): Promise<{ leader: SumNode; others: SumNode[] }> {
   await advanceUntilSettled(cluster.clock, cluster.nodes[0]?.command(1) ?? Promise.reject());
   const leader = leaderOf(cluster);
   return { leader, others: cluster.nodes.filter((node) => node !== leader) };
 }
 
 /** Asserts that a stopped node appears neither as a leader nor as available. */
-async function assertStopped(cluster: Watched, node: SumNode, reason: RegExp): Promise<void> {
+async function assertStopped(
+  cluster: MonitoredCluster,
+  node: SumNode,
+  reason: RegExp,
+): Promise<void> {
   const { role, leader, haltReason, peers } = node.status();
   assert.deepEqual([role, leader, peers], ['follower', null, []]);
   assert.match(haltReason ?? '', reason);
@@ -73,8 +77,8 @@ async function assertStopped(cluster: Watched, node: SumNode, reason: RegExp): P
 }
 
 test('nodes of a healthy cluster are alive and ready', async (t) => {
-  const cluster = await startWatched(t);
-  await elected(cluster);
+  const cluster = await startMonitoredCluster(t);
+  await electLeader(cluster);
   await cluster.clock.advance(500);
   for (const node of cluster.nodes) {
     assert.equal(await cluster.probe(node, 'livez'), 'ok');
@@ -83,15 +87,15 @@ test('nodes of a healthy cluster are alive and ready', async (t) => {
 });
 
 test('a stopped leader reports itself as neither leader nor healthy', async (t) => {
-  const cluster = await startWatched(t);
-  const { leader } = await elected(cluster);
+  const cluster = await startMonitoredCluster(t);
+  const { leader } = await electLeader(cluster);
   await advanceUntilSettled(cluster.clock, leader.stop());
   await assertStopped(cluster, leader, /a stop was requested/);
 });
 
 test('a leader whose state machine has thrown reports itself as neither leader nor healthy', async (t) => {
-  const cluster = await startWatched(t);
-  const { leader } = await elected(cluster);
+  const cluster = await startMonitoredCluster(t);
+  const { leader } = await electLeader(cluster);
   await assert.rejects(advanceUntilSettled(cluster.clock, leader.command(666, { timeoutMs: 300 })));
   await assertStopped(cluster, leader, /the machine threw/);
   assert.throws(
@@ -102,15 +106,15 @@ test('a leader whose state machine has thrown reports itself as neither leader n
 });
 
 test('a leader whose log store has failed reports itself as neither leader nor healthy', async (t) => {
-  const cluster = await startWatched(t);
+  const cluster = await startMonitoredCluster(t);
   let isFull = false;
-  class Filling extends MemoryStore<never> {
+  class FullDiskStore extends MemoryStore<never> {
     override write(...[write, done]: Parameters<MemoryStore<never>['write']>): void {
       if (isFull) done(new Error('ENOSPC: the disk is full'));
       else super.write(write, done);
     }
   }
-  const store = new Filling();
+  const store = new FullDiskStore();
   const node = await cluster.start('d', { nodes: ['d'], storage: { store } });
   await advanceUntilSettled(cluster.clock, node.command(1));
   assert.equal(node.status().role, 'leader');
@@ -122,8 +126,8 @@ test('a leader whose log store has failed reports itself as neither leader nor h
 });
 
 test('without a quorum, all nodes pass /livez, fail /readyz, and report no leader', async (t) => {
-  const cluster = await startWatched(t);
-  await elected(cluster);
+  const cluster = await startMonitoredCluster(t);
+  await electLeader(cluster);
   for (const node of cluster.nodes) cluster.network.isolate(node.id);
   await cluster.clock.advance(2000);
   for (const node of cluster.nodes) {
@@ -135,11 +139,11 @@ test('without a quorum, all nodes pass /livez, fail /readyz, and report no leade
 });
 
 test('a removed node fails /readyz, and its errors say that it is not a member', async (t) => {
-  const cluster = await startWatched(t);
-  const { leader, others } = await elected(cluster);
-  const [removed, kept] = others;
-  assert.ok(removed !== undefined && kept !== undefined);
-  await advanceUntilSettled(cluster.clock, leader.changeMembership([leader.id, kept.id]));
+  const cluster = await startMonitoredCluster(t);
+  const { leader, others } = await electLeader(cluster);
+  const [removed, remaining] = others;
+  assert.ok(removed !== undefined && remaining !== undefined);
+  await advanceUntilSettled(cluster.clock, leader.changeMembership([leader.id, remaining.id]));
   await cluster.clock.advance(2000);
   assert.equal(removed.leader, null);
   assert.match(await cluster.probe(removed, 'readyz'), /member failed: . is not a member of/);
@@ -150,12 +154,12 @@ test('a removed node fails /readyz, and its errors say that it is not a member',
     advanceUntilSettled(cluster.clock, removed.query('sum')),
     /it is not a member of \[/,
   );
-  assert.equal(await cluster.probe(kept, 'readyz'), 'ok');
+  assert.equal(await cluster.probe(remaining, 'readyz'), 'ok');
 });
 
 test('a partitioned learner stops reporting a leader', async (t) => {
-  const cluster = await startWatched(t);
-  const { leader } = await elected(cluster);
+  const cluster = await startMonitoredCluster(t);
+  const { leader } = await electLeader(cluster);
   const learner = await cluster.start('d', { isJoining: true });
   assert.match(
     await cluster.probe(learner, 'readyz'),
@@ -171,17 +175,17 @@ test('a partitioned learner stops reporting a leader', async (t) => {
 });
 
 test('operations on a stopped node fail with mayHaveHappened false', async () => {
-  const cluster = await startSums();
-  const { leader } = await elected(cluster);
+  const cluster = await startSumCluster();
+  const { leader } = await electLeader(cluster);
   await advanceUntilSettled(cluster.clock, leader.stop());
-  const asked = [
+  const operations = [
     () => leader.command(1),
     () => leader.query('sum'),
     () => leader.changeMembership(['a', 'b']),
     () => leader.transferLeadership(),
   ];
-  for (const ask of asked) {
-    await assert.rejects(ask(), { reason: 'stopped', mayHaveHappened: false });
+  for (const operation of operations) {
+    await assert.rejects(operation(), { reason: 'stopped', mayHaveHappened: false });
   }
   await leader.leave();
 });
@@ -218,9 +222,9 @@ test('a restarted node can reuse its metrics registry, even after a failed start
 });
 
 test('a node whose state has diverged is alive but not ready, and emits a process warning', async (t) => {
-  const cluster = await startWatched(t);
+  const cluster = await startMonitoredCluster(t);
   const warn = t.mock.method(process, 'emitWarning', () => {});
-  const { leader } = await elected(cluster);
+  const { leader } = await electLeader(cluster);
   const machine = (): Sum => Object.assign(new Sum(), { total: 100 });
   const learner = await cluster.start('d', { isJoining: true, machine });
   await advanceUntilSettled(cluster.clock, leader.changeMembership(['a', 'b', 'c'], ['d']));

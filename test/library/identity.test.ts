@@ -14,7 +14,10 @@ interface Pair {
   readonly nodes: readonly [SumNode, SumNode];
 }
 
-async function startPair(ofA: Partial<SumOptions>, ofB: Partial<SumOptions>): Promise<Pair> {
+async function startPair(
+  optionsA: Partial<SumOptions>,
+  optionsB: Partial<SumOptions>,
+): Promise<Pair> {
   const clock = new VirtualClock();
   const network = new LocalNetwork({ delayMs: 1 });
   const nodes = ['a', 'b'];
@@ -23,22 +26,22 @@ async function startPair(ofA: Partial<SumOptions>, ofB: Partial<SumOptions>): Pr
   return {
     clock,
     nodes: [
-      await startNode({ ...base, id: 'a', seed: 1, ...ofA }),
-      await startNode({ ...base, id: 'b', seed: 2, ...ofB }),
+      await startNode({ ...base, id: 'a', seed: 1, ...optionsA }),
+      await startNode({ ...base, id: 'b', seed: 2, ...optionsB }),
     ],
   };
 }
 
 async function assertIsolated({ clock, nodes: [a, b] }: Pair): Promise<void> {
-  const answers = Promise.allSettled([a, b].map((node) => node.command(1, { timeoutMs: 2000 })));
-  for (const answer of await advanceUntilSettled(clock, answers)) {
-    assert.ok(answer.status === 'rejected' && answer.reason.reason === 'noLeader');
+  const results = Promise.allSettled([a, b].map((node) => node.command(1, { timeoutMs: 2000 })));
+  for (const result of await advanceUntilSettled(clock, results)) {
+    assert.ok(result.status === 'rejected' && result.reason.reason === 'noLeader');
   }
 }
 
 async function assertConnected({ clock, nodes: [a, b] }: Pair): Promise<void> {
-  const answers = Promise.all([a, b].map((node) => node.command(1, { timeoutMs: 2000 })));
-  assert.deepEqual([...(await advanceUntilSettled(clock, answers))].sort(), [1, 2]);
+  const results = Promise.all([a, b].map((node) => node.command(1, { timeoutMs: 2000 })));
+  assert.deepEqual([...(await advanceUntilSettled(clock, results))].sort(), [1, 2]);
 }
 
 test('nodes form one cluster regardless of the order of the names in the nodes option', async () => {

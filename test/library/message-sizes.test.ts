@@ -7,7 +7,7 @@ import { type Settings, startNode, TcpNetwork } from '../../src/library/index.ts
 import { eventLoopClock, freeAddresses, until } from '../transport/tcp-helpers.ts';
 
 /** A state machine that stores strings with many characters that JSON escapes. */
-class Texts {
+class StringList {
   texts: string[] = [];
   apply(text: string): number {
     return this.texts.push(text);
@@ -25,14 +25,14 @@ class Texts {
 
 const limits = { maxMessageBytes: 8000, maxWaitingBytes: 1_000_000 };
 
-async function startAfterOthers(t: TestContext, settings: Partial<Settings>) {
+async function assertLateNodeCatchesUp(t: TestContext, settings: Partial<Settings>) {
   const names = ['a', 'b', 'c'];
   const addresses = await freeAddresses(...names);
   const lost: string[] = [];
   const start = async (id: string) => {
     const observer = { onMessageLost: (peer: string, why: string) => lost.push(`${peer} ${why}`) };
     const network = new TcpNetwork({ addresses, ...limits, observer });
-    const machine = () => new Texts();
+    const machine = () => new StringList();
     const node = await startNode({
       id,
       nodes: names,
@@ -58,14 +58,19 @@ async function startAfterOthers(t: TestContext, settings: Partial<Settings>) {
 }
 
 test('appends to a lagging follower stay within a small maxMessageBytes', (t) =>
-  startAfterOthers(t, {}));
+  assertLateNodeCatchesUp(t, {}));
 
 test('snapshot chunks for a lagging follower stay within a small maxMessageBytes', (t) =>
-  startAfterOthers(t, { snapshotEntries: 20, trailingEntries: 1 }));
+  assertLateNodeCatchesUp(t, { snapshotEntries: 20, trailingEntries: 1 }));
 
 test('settings that would exceed maxMessageBytes are rejected with an error that names the limit', async () => {
   const network = new TcpNetwork({ addresses: { a: '127.0.0.1:1' }, ...limits });
-  const base = { id: 'a', nodes: ['a'], machine: () => new Texts(), storage: 'memory' } as const;
+  const base = {
+    id: 'a',
+    nodes: ['a'],
+    machine: () => new StringList(),
+    storage: 'memory',
+  } as const;
   const start = (settings: { [name: string]: number }) =>
     startNode({ ...base, network, maxCommandBytes: 1000, clock: new VirtualClock(), settings });
   await assert.rejects(start({ maxAppendBytes: 4001 }), {

@@ -12,7 +12,7 @@ import { Replica } from '../../src/replica/index.ts';
 import { connect } from '../../src/store/client/index.ts';
 import { advanceUntilSettled, Sum, type SumNode } from './cluster.ts';
 
-const singleNodeOptions = (more: object = {}): never => {
+const singleNodeOptions = (overrides: object = {}): never => {
   const clock = new VirtualClock();
   return {
     id: 'a',
@@ -20,7 +20,7 @@ const singleNodeOptions = (more: object = {}): never => {
     machine: () => new Sum(),
     storage: 'memory',
     clock,
-    ...more,
+    ...overrides,
   } as never;
 };
 
@@ -48,9 +48,9 @@ const invalidOptions: readonly [more: object, message: RegExp][] = [
   [{ machine: async () => new Sum() }, /machine must not be async/],
 ];
 
-for (const [more, message] of invalidOptions) {
-  test(`startNode rejects the invalid options ${JSON.stringify(more)}`, async () => {
-    await assert.rejects(startNode(singleNodeOptions(more)), { name: 'TypeError', message });
+for (const [overrides, message] of invalidOptions) {
+  test(`startNode rejects the invalid options ${JSON.stringify(overrides)}`, async () => {
+    await assert.rejects(startNode(singleNodeOptions(overrides)), { name: 'TypeError', message });
   });
 }
 
@@ -110,7 +110,7 @@ test('submit rejects a misspelt operation kind instead of treating it as a query
 test('public APIs other than startNode also report misspelt options', async () => {
   const addresses = { a: '127.0.0.1:7001' };
   const endpoints = [addresses.a];
-  const made: readonly [make: () => unknown, message: RegExp][] = [
+  const syncCases: readonly [make: () => unknown, message: RegExp][] = [
     [() => new TcpNetwork(undefined as never), /TcpNetwork needs options: \{ addresses, listen/],
     [() => new TcpNetwork({} as never), /TcpNetwork requires the option addresses, such as/],
     [() => new TcpNetwork({ addresses: new Map() as never }), /not a Map: use Object.fromEntries/],
@@ -141,8 +141,8 @@ test('public APIs other than startNode also report misspelt options', async () =
     [() => connect({ endpoints, timeoutMs: Number.NaN }), /timeoutMs must be above 0, got NaN/],
     [() => new Registry({ combinationMax: 5 } as never), /did you mean combinationsMax/],
   ];
-  for (const [make, message] of made) assert.throws(make, { name: 'TypeError', message });
-  const promised: readonly [promise: Promise<unknown>, message: RegExp][] = [
+  for (const [make, message] of syncCases) assert.throws(make, { name: 'TypeError', message });
+  const asyncCases: readonly [promise: Promise<unknown>, message: RegExp][] = [
     [Replica.start({ sede: 1 } as never), /Replica.start: unknown option sede: did you mean seed/],
     [
       simulate({ seed: 1, plan: { node: 3 } } as never),
@@ -155,7 +155,7 @@ test('public APIs other than startNode also report misspelt options', async () =
     ],
     [serveMetrics({ registery: new Registry() } as never), /did you mean registry/],
   ];
-  for (const [promise, message] of promised) {
+  for (const [promise, message] of asyncCases) {
     await assert.rejects(promise, { name: 'TypeError', message });
   }
 });

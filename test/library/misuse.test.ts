@@ -13,11 +13,24 @@ import {
   type NetworkPlace,
   startNode,
 } from '../../src/library/index.ts';
-import { advanceUntilSettled, Sum, type SumNode, type SumOptions, startSums } from './cluster.ts';
+import {
+  advanceUntilSettled,
+  Sum,
+  type SumNode,
+  type SumOptions,
+  startSumCluster,
+} from './cluster.ts';
 
-function singleNodeOptions(changes: Partial<SumOptions> = {}): SumOptions {
+function singleNodeOptions(overrides: Partial<SumOptions> = {}): SumOptions {
   const clock = new VirtualClock();
-  return { id: 'a', nodes: ['a'], machine: () => new Sum(), storage: 'memory', clock, ...changes };
+  return {
+    id: 'a',
+    nodes: ['a'],
+    machine: () => new Sum(),
+    storage: 'memory',
+    clock,
+    ...overrides,
+  };
 }
 
 const cases: readonly [rule: string, changes: Partial<SumOptions>, message: RegExp][] = [
@@ -57,9 +70,9 @@ const cases: readonly [rule: string, changes: Partial<SumOptions>, message: RegE
   ],
 ];
 
-for (const [rule, changes, message] of cases) {
+for (const [rule, overrides, message] of cases) {
   test(`startNode rejects ${rule}`, async () => {
-    await assert.rejects(startNode(singleNodeOptions(changes)), { name: 'TypeError', message });
+    await assert.rejects(startNode(singleNodeOptions(overrides)), { name: 'TypeError', message });
   });
 }
 
@@ -77,15 +90,20 @@ test('startNode, command and changeMembership reject missing or invalid argument
 test('a node whose data directory is rejected does not register with the network', async () => {
   const directory = await mkdtemp(join(tmpdir(), 'raftwright-'));
   let opened = 0;
-  class Watched extends LocalNetwork {
-    override open(place: NetworkPlace): Promise<Links> {
+  class CountingNetwork extends LocalNetwork {
+    override open(endpoint: NetworkPlace): Promise<Links> {
       opened++;
-      return super.open(place);
+      return super.open(endpoint);
     }
   }
   const start = (id: string): Promise<SumNode> =>
     startNode(
-      singleNodeOptions({ id, nodes: [id], network: new Watched(), storage: { directory } }),
+      singleNodeOptions({
+        id,
+        nodes: [id],
+        network: new CountingNetwork(),
+        storage: { directory },
+      }),
     );
   const a = await start('a');
   await assert.rejects(start('a'), { name: 'StoreRefusal', problem: 'inUse' });
@@ -179,11 +197,17 @@ test('startNode rejects a snapshot whose contents JSON would drop, and suggests 
 test('a command that would not survive a JSON round trip is rejected without effect', async () => {
   const options = singleNodeOptions();
   const node = await startNode(options);
-  const asked = { command: (command: unknown) => node.command(command as number) };
-  await assert.rejects(asked.command(Number.NaN), /it is NaN: JSON supports only finite numbers/);
-  await assert.rejects(asked.command({ when: new Date(0) }), /\.when is a Date: use date.getTime/);
-  await assert.rejects(asked.command([1, undefined]), /\[1\] is undefined: leave it out/);
-  await assert.rejects(asked.command('x'.repeat(2 ** 20)), /maxCommandBytes is 1048576/);
+  const untypedNode = { command: (command: unknown) => node.command(command as number) };
+  await assert.rejects(
+    untypedNode.command(Number.NaN),
+    /it is NaN: JSON supports only finite numbers/,
+  );
+  await assert.rejects(
+    untypedNode.command({ when: new Date(0) }),
+    /\.when is a Date: use date.getTime/,
+  );
+  await assert.rejects(untypedNode.command([1, undefined]), /\[1\] is undefined: leave it out/);
+  await assert.rejects(untypedNode.command('x'.repeat(2 ** 20)), /maxCommandBytes is 1048576/);
   assert.equal(await advanceUntilSettled(options.clock as VirtualClock, node.query('sum')), 0);
 });
 
@@ -223,41 +247,41 @@ test('bytesFormat supports a binary state machine, and copies the bytes', async 
   const formats = { command: bytesFormat, result: bytesFormat, snapshot: bytesFormat };
   const node = await startNode({ ...base, formats });
   const sent = Uint8Array.of(255, 0, 128);
-  const answer = node.command(sent);
+  const response = node.command(sent);
   sent[0] = 1;
-  const given = await advanceUntilSettled(clock, answer);
-  assert.deepEqual([...given], [255, 0, 128]);
-  given[0] = 1;
+  const result = await advanceUntilSettled(clock, response);
+  assert.deepEqual([...result], [255, 0, 128]);
+  result[0] = 1;
   assert.deepEqual([...node.queryStale()], [255, 0, 128]);
 });
 
 test("a state machine's apply may return undefined", async () => {
-  class Silent {
-    said: string[] = [];
+  class VoidMachine {
+    words: string[] = [];
     apply(word: string): void {
-      this.said.push(word);
+      this.words.push(word);
     }
     query(): void {}
     snapshot() {
-      return this.said;
+      return this.words;
     }
-    restore(said: string[]): void {
-      this.said = said;
+    restore(words: string[]): void {
+      this.words = words;
     }
   }
   const clock = new VirtualClock();
-  const machine = () => new Silent();
+  const machine = () => new VoidMachine();
   const node = await startNode({ id: 'a', nodes: ['a'], machine, storage: 'memory', clock });
   assert.equal(await advanceUntilSettled(clock, node.command('x')), undefined);
 });
 
 test('LocalNetwork rejects a second node with the same name', async () => {
-  const { start } = await startSums();
+  const { start } = await startSumCluster();
   await assert.rejects(start('a'), /node a already exists in this network/);
 });
 
 test('an in-memory node cannot restart under the same name', async () => {
-  const { clock, nodes, start } = await startSums();
+  const { clock, nodes, start } = await startSumCluster();
   await advanceUntilSettled(clock, nodes[1]?.command(1) ?? Promise.reject());
   await advanceUntilSettled(clock, nodes[1]?.stop() ?? Promise.resolve());
   await assert.rejects(start('b'), /must not restart under the same name/);

@@ -15,11 +15,11 @@ import { Registry } from '../../src/observe/metrics/registry.ts';
 import { encodeCbor } from '../../src/transport/cbor.ts';
 import { decodePacket } from '../../src/transport/packets.ts';
 import { eventLoopClock, freeAddresses, until } from '../transport/tcp-helpers.ts';
-import { advanceUntilSettled, leaderOf, Sum, startSums } from './cluster.ts';
+import { advanceUntilSettled, leaderOf, Sum, startSumCluster } from './cluster.ts';
 
 test('a new node receives a snapshot in chunks if the entries it needs have been compacted', async () => {
   const settings = { snapshotEntries: 5, trailingEntries: 1, maxSnapshotChunkBytes: 7 };
-  const cluster = await startSums({ settings });
+  const cluster = await startSumCluster({ settings });
   const { clock, nodes, start } = cluster;
   for (let amount = 1; amount <= 20; amount++) {
     await advanceUntilSettled(clock, nodes[0]?.command(amount) ?? Promise.reject());
@@ -31,14 +31,14 @@ test('a new node receives a snapshot in chunks if the entries it needs have been
 });
 
 /** A custom network into which a test injects messages. */
-function scriptedNetwork(): Network & { place: NetworkPlace | null; readonly sent: string[] } {
+function scriptedNetwork(): Network & { endpoint: NetworkPlace | null; readonly sent: string[] } {
   const sent: string[] = [];
   return {
     maxMessageBytes: 2 ** 24,
-    place: null,
+    endpoint: null,
     sent,
-    async open(place) {
-      this.place = place;
+    async open(endpoint) {
+      this.endpoint = endpoint;
       return {
         peers: ['b', 'c'],
         send(to, message) {
@@ -55,7 +55,7 @@ function scriptedNetwork(): Network & { place: NetworkPlace | null; readonly sen
 test('malformed peer messages are dropped and reported to the observer', async () => {
   const network = scriptedNetwork();
   const clock = new VirtualClock();
-  const faults: string[] = [];
+  const errors: string[] = [];
   const node = await startNode({
     id: 'a',
     nodes: ['a', 'b', 'c'],
@@ -63,10 +63,10 @@ test('malformed peer messages are dropped and reported to the observer', async (
     storage: 'memory',
     network,
     clock,
-    observer: { onMalformedMessage: (from, fault) => faults.push(`${from}: ${fault}`) },
+    observer: { onMalformedMessage: (from, fault) => errors.push(`${from}: ${fault}`) },
   });
   const command = Uint8Array.of(9);
-  const nonsense: Uint8Array[] = [
+  const malformed: Uint8Array[] = [
     Buffer.from('no CBOR'),
     ...[null, { kind: 'other' }, { type: 'other' }].map(encodeCbor),
     ...[
@@ -76,9 +76,9 @@ test('malformed peer messages are dropped and reported to the observer', async (
     encodeCbor({ type: 'survey', number: 1, heard: [['b'], 7] }),
     encodeCbor({ type: 'forwardRequest', id: 1, attempt: 1, timeoutMs: 1, command }),
   ];
-  for (const bytes of nonsense) network.place?.receive('b', bytes);
-  assert.equal(faults.length, nonsense.length, faults.join('\n'));
-  assert.ok(faults.every((fault) => fault.startsWith('b: ')));
+  for (const bytes of malformed) network.endpoint?.receive('b', bytes);
+  assert.equal(errors.length, malformed.length, errors.join('\n'));
+  assert.ok(errors.every((fault) => fault.startsWith('b: ')));
   await clock.advance(1000);
   assert.ok(
     network.sent.some((line) => line.includes('preVoteRequest')),
@@ -94,16 +94,16 @@ for (const relaying of [true, false]) {
     let cut: string[] = [];
     const network: Network = {
       maxMessageBytes: inner.maxMessageBytes,
-      open: (place) =>
+      open: (endpoint) =>
         inner.open({
-          ...place,
+          ...endpoint,
           receive(from, message) {
             kinds.add(decodePacket(message).kind);
-            if (!cut.includes(from) || !cut.includes(place.id)) place.receive(from, message);
+            if (!cut.includes(from) || !cut.includes(endpoint.id)) endpoint.receive(from, message);
           },
         }),
     };
-    const cluster = await startSums({ network, relaying });
+    const cluster = await startSumCluster({ network, relaying });
     const { clock, nodes } = cluster;
     await clock.advance(1000);
     const leader = leaderOf(cluster);
@@ -121,7 +121,7 @@ for (const relaying of [true, false]) {
 }
 
 test('a node without relaying does not join a cluster that relays', async () => {
-  const cluster = await startSums();
+  const cluster = await startSumCluster();
   await cluster.clock.advance(1000);
   const d = await cluster.start('d', { isJoining: true, relaying: false });
   await advanceUntilSettled(
@@ -157,23 +157,23 @@ test('a TCP cluster serves requests, adds a node, and removes a node', async (t)
   const sums = await Promise.all(nodes.map((node) => node.command(1)));
   assert.deepEqual([...sums].sort(), [1, 2, 3]);
 
-  const { d: atD = '' } = await freeAddresses('d');
-  for (const network of networks) network.addNode('d', atD);
+  const { d: addressOfD = '' } = await freeAddresses('d');
+  for (const network of networks) network.addNode('d', addressOfD);
   const d = await startNode({
     id: 'd',
     nodes: Object.keys(addresses),
     isJoining: true,
     machine: () => new Sum(),
     storage: 'memory',
-    network: new TcpNetwork({ addresses: { ...addresses, d: atD } }),
+    network: new TcpNetwork({ addresses: { ...addresses, d: addressOfD } }),
     clock: eventLoopClock,
   });
   t.after(() => d.stop());
   const leader = nodes.find((node) => node.leader === node.id);
-  const gone = nodes.find((node) => node !== leader);
-  const rest = nodes.filter((node) => node !== gone).map(({ id }) => id);
+  const removed = nodes.find((node) => node !== leader);
+  const rest = nodes.filter((node) => node !== removed).map(({ id }) => id);
   await leader?.changeMembership([...rest, 'd']);
-  await gone?.stop();
+  await removed?.stop();
   await leader?.stop();
   // One initial member and the new node are a majority of three.
   assert.equal(await d.command(1), 4);
@@ -218,16 +218,16 @@ test('a follower resends a forwarded command as soon as the network reports poss
     round: 1,
     electionTicks: 14,
   };
-  network.place?.receive('b', encodeCbor(heartbeat));
+  network.endpoint?.receive('b', encodeCbor(heartbeat));
   await clock.advance(1);
   assert.equal(node.leader, 'b');
   const forwarded = (): number =>
     network.sent.filter((line) => line.startsWith('b ') && line.includes('forwardRequest')).length;
   const before = forwarded();
   assert.ok(before > 0, 'the follower forwards a request to open a session');
-  network.place?.lost('c');
+  network.endpoint?.lost('c');
   assert.equal(forwarded(), before);
-  network.place?.lost('b');
+  network.endpoint?.lost('b');
   assert.equal(forwarded(), before + 1);
   await node.stop();
 });
@@ -236,11 +236,11 @@ test('a follower resends a forwarded command as soon as the network reports poss
 function withoutAddress(network: LocalNetwork, unknown: string): Network {
   return {
     maxMessageBytes: network.maxMessageBytes,
-    async open(place) {
+    async open(endpoint) {
       const links = await network.open({
-        ...place,
-        receive: (from, message) => from !== unknown && place.receive(from, message),
-        added: (peer) => peer !== unknown && place.added(peer),
+        ...endpoint,
+        receive: (from, message) => from !== unknown && endpoint.receive(from, message),
+        added: (peer) => peer !== unknown && endpoint.added(peer),
       });
       return {
         get peers() {
@@ -255,7 +255,7 @@ function withoutAddress(network: LocalNetwork, unknown: string): Network {
 
 test('messages to a member with an unknown address are relayed through a third node', async () => {
   const network = new LocalNetwork({ delayMs: 1 });
-  const cluster = await startSums({}, (id) => ({
+  const cluster = await startSumCluster({}, (id) => ({
     network: id === 'b' ? withoutAddress(network, 'a') : network,
   }));
   const { clock, nodes } = cluster;
@@ -271,7 +271,7 @@ test('messages to a member with an unknown address are relayed through a third n
 });
 
 test('changeMembership settles even if the leader is partitioned', async () => {
-  const cluster = await startSums();
+  const cluster = await startSumCluster();
   const { clock, network, nodes } = cluster;
   await advanceUntilSettled(clock, nodes[0]?.command(1) ?? Promise.reject());
   const leader = leaderOf(cluster);

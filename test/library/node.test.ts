@@ -4,10 +4,10 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { VirtualClock } from '../../src/lab/model/time/virtual-clock.ts';
 import { OperationError, startNode } from '../../src/library/index.ts';
-import { advanceUntilSettled, leaderOf, startSums } from './cluster.ts';
+import { advanceUntilSettled, leaderOf, startSumCluster } from './cluster.ts';
 
 test('commands and queries can be submitted to any node', async () => {
-  const { clock, nodes } = await startSums();
+  const { clock, nodes } = await startSumCluster();
   const [a, b, c] = nodes;
   assert.equal(await advanceUntilSettled(clock, a?.command(5) ?? Promise.reject()), 5);
   assert.equal(await advanceUntilSettled(clock, b?.command(7) ?? Promise.reject()), 12);
@@ -19,7 +19,7 @@ test('commands and queries can be submitted to any node', async () => {
 });
 
 test('submit returns the outcome and log index instead of throwing', async () => {
-  const cluster = await startSums();
+  const cluster = await startSumCluster();
   const [a] = cluster.nodes;
   const done = await advanceUntilSettled(
     cluster.clock,
@@ -34,7 +34,7 @@ test('submit returns the outcome and log index instead of throwing', async () =>
 });
 
 test('a query without a quorum fails with mayHaveHappened false', async () => {
-  const cluster = await startSums();
+  const cluster = await startSumCluster();
   const { clock, network } = cluster;
   await advanceUntilSettled(clock, cluster.nodes[0]?.command(1) ?? Promise.reject());
   const leader = leaderOf(cluster);
@@ -51,13 +51,13 @@ test('a query without a quorum fails with mayHaveHappened false', async () => {
 });
 
 test('a command that reached a leader but timed out fails with mayHaveHappened true', async () => {
-  const cluster = await startSums();
+  const cluster = await startSumCluster();
   const { clock, network } = cluster;
   await advanceUntilSettled(clock, cluster.nodes[0]?.command(1) ?? Promise.reject());
   const leader = leaderOf(cluster);
-  const answer = leader.command(2, { timeoutMs: 700 });
+  const response = leader.command(2, { timeoutMs: 700 });
   network.isolate(leader.id);
-  await assert.rejects(advanceUntilSettled(clock, answer), (error) => {
+  await assert.rejects(advanceUntilSettled(clock, response), (error) => {
     assert.ok(error instanceof OperationError);
     assert.equal(error.mayHaveHappened, true);
     assert.equal(error.reason, 'timedOut');
@@ -68,7 +68,7 @@ test('a command that reached a leader but timed out fails with mayHaveHappened t
 });
 
 test('an exception in query reaches only the caller, and stops no node', async () => {
-  const { clock, nodes } = await startSums();
+  const { clock, nodes } = await startSumCluster();
   const [a] = nodes;
   await advanceUntilSettled(clock, a?.command(1) ?? Promise.reject());
   await assert.rejects(advanceUntilSettled(clock, a?.query('nonsense') ?? Promise.reject()), {
@@ -81,7 +81,7 @@ test('an exception in query reaches only the caller, and stops no node', async (
 });
 
 test('an exception in apply stops each node that applies the command, with the reason', async () => {
-  const { clock, nodes } = await startSums();
+  const { clock, nodes } = await startSumCluster();
   const [a] = nodes;
   await advanceUntilSettled(clock, a?.command(1) ?? Promise.reject());
   const stopped: string[] = [];
@@ -91,8 +91,8 @@ test('an exception in apply stops each node that applies the command, with the r
       assert.match(reason ?? '', /applying the command 666: no such number/);
     });
   }
-  const answer = a?.command(666, { timeoutMs: 900 }) ?? Promise.reject();
-  await assert.rejects(advanceUntilSettled(clock, answer), {
+  const response = a?.command(666, { timeoutMs: 900 }) ?? Promise.reject();
+  await assert.rejects(advanceUntilSettled(clock, response), {
     name: 'OperationError',
     mayHaveHappened: true,
   });
@@ -130,7 +130,7 @@ test('an unencodable result stops no node, and the error says that the command h
 });
 
 test('leave() transfers leadership before stopping, and loses no command', async () => {
-  const cluster = await startSums();
+  const cluster = await startSumCluster();
   const { clock, nodes } = cluster;
   await advanceUntilSettled(clock, nodes[0]?.command(1) ?? Promise.reject());
   const leader = leaderOf(cluster);
@@ -145,7 +145,7 @@ test('leave() transfers leadership before stopping, and loses no command', async
 });
 
 test('a node started with isJoining becomes a member through changeMembership', async () => {
-  const cluster = await startSums();
+  const cluster = await startSumCluster();
   const { clock, nodes, start } = cluster;
   await advanceUntilSettled(clock, nodes[0]?.command(3) ?? Promise.reject());
   const d = await start('d', { isJoining: true });
@@ -155,7 +155,7 @@ test('a node started with isJoining becomes a member through changeMembership', 
 });
 
 test('changeMembership rejects a new member with an unknown address, and changes nothing', async () => {
-  const cluster = await startSums();
+  const cluster = await startSumCluster();
   const { clock, nodes } = cluster;
   await advanceUntilSettled(clock, nodes[0]?.command(3) ?? Promise.reject());
   const leader = leaderOf(cluster);
@@ -172,13 +172,13 @@ test('changeMembership rejects a new member with an unknown address, and changes
   }
   assert.deepEqual(leader.status().membership.learners, []);
   // An existing member may be offline.
-  const away = nodes.find((node) => node !== leader);
-  await away?.stop();
+  const offline = nodes.find((node) => node !== leader);
+  await offline?.stop();
   await advanceUntilSettled(clock, leader.changeMembership(['a', 'b', 'c']));
 });
 
 test('the errors of a joining node say that it is not a member yet', async () => {
-  const { clock, start } = await startSums();
+  const { clock, start } = await startSumCluster();
   const d = await start('d', { isJoining: true });
   await assert.rejects(advanceUntilSettled(clock, d.query('sum')), {
     reason: 'noLeader',
@@ -188,7 +188,7 @@ test('the errors of a joining node say that it is not a member yet', async () =>
 
 test('removed nodes can be stopped as soon as changeMembership resolves', async () => {
   for (let seed = 1; seed <= 5; seed++) {
-    const cluster = await startSums();
+    const cluster = await startSumCluster();
     const { clock, nodes, start } = cluster;
     await advanceUntilSettled(clock, nodes[0]?.command(3) ?? Promise.reject());
     const [d, e] = await Promise.all(['d', 'e'].map((id) => start(id, { isJoining: true, seed })));
@@ -225,10 +225,10 @@ test('commands and results are copied, so mutating them does not affect the stat
   const machine = () => new Shelf();
   const node = await startNode({ id: 'a', nodes: ['a'], machine, storage: 'memory', clock });
   const book = { title: 'Ulysses' };
-  const answer = node.command(book);
+  const response = node.command(book);
   book.title = 'changed after it was sent';
-  const [given] = await advanceUntilSettled(clock, answer);
-  if (given !== undefined) given.title = 'changed by who was answered';
+  const [returned] = await advanceUntilSettled(clock, response);
+  if (returned !== undefined) returned.title = 'changed by who was answered';
   assert.deepEqual(await advanceUntilSettled(clock, node.query()), [{ title: 'Ulysses' }]);
   assert.deepEqual(node.queryStale(), [{ title: 'Ulysses' }]);
 });

@@ -5,7 +5,7 @@ import { test } from 'node:test';
 import { VirtualClock } from '../../src/lab/model/time/virtual-clock.ts';
 import { LocalNetwork, startNode } from '../../src/library/index.ts';
 import type { Clock, Outcome } from '../../src/replica/index.ts';
-import { advanceUntilSettled, leaderOf, Sum, type SumNode, startSums } from './cluster.ts';
+import { advanceUntilSettled, leaderOf, Sum, type SumNode, startSumCluster } from './cluster.ts';
 
 /** A single node. Its machine blocks the event loop: time passes, but no timer fires. */
 async function startSlowNode() {
@@ -77,7 +77,7 @@ for (const operation of operations) {
 }
 
 test('queued commands fail with noLeader without a quorum, and with stopped when the node stops', async () => {
-  const cluster = await startSums();
+  const cluster = await startSumCluster();
   const { clock, nodes } = cluster;
   const [last, ...others] = nodes as [SumNode, ...SumNode[]];
   await advanceUntilSettled(clock, Promise.all(others.map((node) => node.stop())));
@@ -90,7 +90,9 @@ test('queued commands fail with noLeader without a quorum, and with stopped when
 });
 
 test('a large command does not overtake the small ones that are queued before it', async () => {
-  const cluster = await startSums({ machine: () => Object.assign(new Sum(), { apply: () => 0 }) });
+  const cluster = await startSumCluster({
+    machine: () => Object.assign(new Sum(), { apply: () => 0 }),
+  });
   await cluster.clock.advance(3000);
   const lengths = [...Array(1000).fill(1), 20_000, 200_000];
   const pending = lengths.map((length) =>
@@ -105,7 +107,7 @@ test('a large command does not overtake the small ones that are queued before it
 });
 
 test('an idle cluster with high network latency completes a burst of requests that can meet their deadline', async () => {
-  const cluster = await startSums({ network: new LocalNetwork({ delayMs: 75 }) });
+  const cluster = await startSumCluster({ network: new LocalNetwork({ delayMs: 75 }) });
   await cluster.clock.advance(10_000);
   const follower = cluster.nodes.find((node) => node !== leaderOf(cluster)) as SumNode;
   const outcomes = await advanceUntilSettled(

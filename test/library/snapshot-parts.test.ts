@@ -9,7 +9,7 @@ import { bytesFormat, type RaftNode, startNode } from '../../src/library/index.t
 import type { Assembler, StateMachine } from '../../src/machine/machine.ts';
 
 /** A state machine that stores its state in parts, and never concatenates them. */
-class Parts implements StateMachine<number, null, number, Uint8Array> {
+class StreamingMachine implements StateMachine<number, null, number, Uint8Array> {
   parts: Uint8Array[] = [];
 
   apply(bytes: number): number {
@@ -54,7 +54,7 @@ for (const machineVersion of [undefined, 1]) {
       const node = await startNode({
         id: 'a',
         nodes: ['a'],
-        machine: () => new Parts(),
+        machine: () => new StreamingMachine(),
         storage: { directory },
         formats: { snapshot: bytesFormat },
         settings: { snapshotEntries: 8, trailingEntries: 1 },

@@ -21,10 +21,10 @@ import { advanceUntilSettled } from './cluster.ts';
 class Tally {
   counts = new Map<string, number>();
   /** The command versions that were passed to `apply`. */
-  readonly told: (number | undefined)[] = [];
+  readonly appliedVersions: (number | undefined)[] = [];
 
   apply(command: string, version?: number): number {
-    this.told.push(version);
+    this.appliedVersions.push(version);
     const [name = '', times = '1'] = (version ?? 0) >= 3 ? command.split('*') : [command];
     const count = this.query(name) + Number(times);
     this.counts.set(name, count);
@@ -53,7 +53,7 @@ interface Nodes {
   readonly start: (
     id: string,
     machineVersion: number | null,
-    more?: Partial<TallyOptions>,
+    overrides?: Partial<TallyOptions>,
   ) => Promise<TallyNode>;
   readonly machines: Map<string, Tally>;
 }
@@ -64,7 +64,7 @@ function storedNodes(): Nodes {
   const machines = new Map<string, Tally>();
   const stores = new Map<string, MemoryStore<LoggedCommand>>();
   let seed = 1;
-  const start: Nodes['start'] = (id, machineVersion, more = {}) => {
+  const start: Nodes['start'] = (id, machineVersion, overrides = {}) => {
     const store = stores.get(id) ?? new MemoryStore<LoggedCommand>();
     stores.set(id, store);
     machines.delete(id);
@@ -82,7 +82,7 @@ function storedNodes(): Nodes {
       clock,
       seed: seed++,
       ...(machineVersion === null ? {} : { machineVersion }),
-      ...more,
+      ...overrides,
     });
   };
   return { clock, start, machines };
@@ -111,8 +111,8 @@ test('apply receives a new machine version only once every member runs it', asyn
   assert.equal(nodes[1]?.commandVersion, 3);
   assert.equal(await advanceUntilSettled(clock, nodes[1]?.command('anna*5') ?? reject()), 11);
   assert.equal(await advanceUntilSettled(clock, nodes[2]?.query('anna*5') ?? reject()), 2);
-  assert.equal(machines.get('c')?.told.at(-1), 3);
-  assert.ok(machines.get('c')?.told.includes(2), 'older commands keep their version');
+  assert.equal(machines.get('c')?.appliedVersions.at(-1), 3);
+  assert.ok(machines.get('c')?.appliedVersions.includes(2), 'older commands keep their version');
 });
 
 test('a node with an outdated machine version refuses to start, and leaves its log intact', async () => {

@@ -10,12 +10,12 @@ import { createRandom, nextInteger, type Random } from '../../src/raft/index.ts'
 /** A small alphabet that includes the boundary values, so that many keys share a prefix. */
 const alphabet = [0, 1, 127, 128, 255];
 
-function randomKey(random: Random, beginning: Uint8Array): Uint8Array {
+function randomKey(random: Random, prefix: Uint8Array): Uint8Array {
   const rest = Array.from(
     { length: nextInteger(random, 0, 9) },
     () => alphabet[nextInteger(random, 0, alphabet.length)] ?? 0,
   );
-  return Uint8Array.from([...beginning, ...rest]);
+  return Uint8Array.from([...prefix, ...rest]);
 }
 
 function indexOf(keys: readonly Uint8Array[]): BlockIndex {
@@ -28,17 +28,17 @@ function indexOf(keys: readonly Uint8Array[]): BlockIndex {
 test('BlockIndex returns the same positions as a linear scan', () => {
   const random = createRandom(5);
   for (let round = 0; round < 300; round++) {
-    const beginning = Uint8Array.from({ length: nextInteger(random, 0, 4) }, () => 7);
-    const drawn = Array.from({ length: nextInteger(random, 1, 60) }, () =>
-      randomKey(random, beginning),
+    const prefix = Uint8Array.from({ length: nextInteger(random, 0, 4) }, () => 7);
+    const randomKeys = Array.from({ length: nextInteger(random, 1, 60) }, () =>
+      randomKey(random, prefix),
     );
-    const keys = drawn
+    const keys = randomKeys
       .sort(compareKeys)
-      .filter((key, at) => at === 0 || compareKeys(key, drawn[at - 1] ?? key) !== 0);
+      .filter((key, at) => at === 0 || compareKeys(key, randomKeys[at - 1] ?? key) !== 0);
     const index = indexOf(keys);
     const others = [new Uint8Array(0), Uint8Array.of(7), Uint8Array.of(9)];
-    const wanted = Array.from({ length: 50 }, () => randomKey(random, beginning));
-    for (const key of [...keys, ...wanted, ...others]) {
+    const searchKeys = Array.from({ length: 50 }, () => randomKey(random, prefix));
+    for (const key of [...keys, ...searchKeys, ...others]) {
       const before = keys.filter((known) => compareKeys(known, key) < 0).length;
       const upTo = keys.filter((known) => compareKeys(known, key) <= 0).length;
       assert.equal(index.lowerBound(key), before);

@@ -10,7 +10,7 @@ import {
 import type { Table } from '../../src/lsm/table.ts';
 import { bytesOf } from './reference-engine.ts';
 
-const shape: LevelLimits = { level0Tables: 4, level1Bytes: 100, sizeRatio: 10 };
+const limits: LevelLimits = { level0Tables: 4, level1Bytes: 100, sizeRatio: 10 };
 
 function tableOf(smallest: string, largest: string, bytes: number): Table {
   const keys = { smallest: bytesOf(smallest), largest: bytesOf(largest) };
@@ -20,7 +20,7 @@ function tableOf(smallest: string, largest: string, bytes: number): Table {
 test('compaction drops tombstones only if no deeper level overlaps any of the merged SSTables', () => {
   const [top, next] = [tableOf('a', 'f', 200), tableOf('e', 'z', 10)];
   const pick = (deeper: Table): Compaction | null =>
-    pickCompaction([[], [top], [next], [deeper]], shape);
+    pickCompaction([[], [top], [next], [deeper]], limits);
   // The deeper table overlaps only the table `next`, whose key range is wider than that of `top`.
   assert.equal(pick(tableOf('m', 'n', 10))?.isDeepest, false);
   assert.equal(pick(tableOf('zz', 'zzz', 10))?.isDeepest, true);

@@ -74,9 +74,9 @@ test('the SSTables of an unreleased view are deleted after it is garbage collect
   engine.view();
   for (let index = 2; index < 9; index++) await write(index);
   await engine.compacted();
-  const isThere = (): boolean => tables.some((name) => readdirSync(path).includes(name));
-  assert.ok(isThere(), 'the SSTables remain until the view is collected');
-  while (isThere()) {
+  const hasOldTables = (): boolean => tables.some((name) => readdirSync(path).includes(name));
+  assert.ok(hasOldTables(), 'the SSTables remain until the view is collected');
+  while (hasOldTables()) {
     collectGarbage();
     await new Promise((resolve) => setImmediate(resolve));
   }
@@ -186,17 +186,17 @@ test('obsolete SSTables count in replacedBytes while a snapshot holds them, then
   await engine.purge();
   assert.deepEqual([replacedBytes, engine.replacedBytes], [0, diskBytes]);
   let running = 0;
-  const atOnce: number[] = [];
+  const concurrency: number[] = [];
   t.mock.method(disk, 'remove', async () => {
-    atOnce.push(++running);
+    concurrency.push(++running);
     await new Promise((resolve) => setImmediate(resolve));
     running--;
   });
   snapshot.release();
   assert.equal(engine.replacedBytes, 0);
   await engine.close();
-  assert.ok(snapshot.files.length > 1 && atOnce.length >= snapshot.files.length);
-  assert.equal(Math.max(...atOnce), 1);
+  assert.ok(snapshot.files.length > 1 && concurrency.length >= snapshot.files.length);
+  assert.equal(Math.max(...concurrency), 1);
 });
 
 test('a scan in progress completes even if its view is released and its SSTables are compacted', async () => {
@@ -207,13 +207,13 @@ test('a scan in progress completes even if its view is released and its SSTables
   });
   let held = Promise.resolve();
   await fill(engine, [...allKeys, keys, keys + 1], new Uint8Array(100));
-  let goOn = (): void => {};
-  held = new Promise((resolve) => (goOn = resolve));
+  let resume = (): void => {};
+  held = new Promise((resolve) => (resume = resolve));
   const view = engine.view();
   const counting = view.count(everything);
   view.release();
   await engine.restore(null);
-  goOn();
+  resume();
   assert.equal(await counting, keys + 2);
   await engine.close();
 });

@@ -6,8 +6,8 @@ import { Engine } from '../../src/lsm/index.ts';
 import { MemoryDisk } from '../persistence/memory-disk.ts';
 
 test('the compactor reports lag well before it stalls writes', () => {
-  const stateWith = (newest: number) => {
-    const levels = { current: { tables: [Array(newest), Array(100)] } };
+  const compactorWith = (level0Count: number) => {
+    const levels = { current: { tables: [Array(level0Count), Array(100)] } };
     const limits: CompactorOptions['limits'] = { level0Tables: 4, level1Bytes: 1, sizeRatio: 10 };
     return new Compactor({
       levels,
@@ -16,8 +16,8 @@ test('the compactor reports lag well before it stalls writes', () => {
     } as unknown as CompactorOptions);
   };
   assert.deepEqual(
-    [0, 15, 16, 31, 32].map((newest) => {
-      const { isLagging, mustStallWrites } = stateWith(newest);
+    [0, 15, 16, 31, 32].map((level0Count) => {
+      const { isLagging, mustStallWrites } = compactorWith(level0Count);
       return [isLagging, mustStallWrites];
     }),
     [
@@ -36,18 +36,18 @@ test('a writer that outpaces compaction never stalls for a whole compaction', as
   const options = { memtableBytes: 100_000, tableBytes: 100_000, pause };
   const engine = await Engine.open(new MemoryDisk(), options);
   const value = new Uint8Array(10_000);
-  let longest = 0;
+  let maxStallSteps = 0;
   let hasLagged = false;
   for (let at = 0; at < 1500; at++) {
     engine.write([[Buffer.from(`${(at * 769) % 1500}`), value]]);
     const before = steps;
     await engine.room();
-    longest = Math.max(longest, steps - before);
+    maxStallSteps = Math.max(maxStallSteps, steps - before);
     hasLagged ||= engine.isLagging;
   }
   await engine.close();
   assert.ok(hasLagged);
-  assert.ok(longest <= 15, `the longest write stall took ${longest} steps`);
+  assert.ok(maxStallSteps <= 15, `the longest write stall took ${maxStallSteps} steps`);
 });
 
 test('the manifest stays smaller than the SSTables even if each key is as large as a memtable', async () => {

@@ -20,7 +20,7 @@ import { createRandom } from '../../src/raft/index.ts';
 import { disksAfter } from '../persistence/crash-harness.ts';
 import { type CrashPoint, recordDisk } from '../persistence/recorded-disk.ts';
 import { isDeep } from '../support/tiers.ts';
-import { drawChanges } from './random-operations.ts';
+import { randomChanges } from './random-operations.ts';
 import { bytesOf, ReferenceEngine, textOf, toChanges, toStrings } from './reference-engine.ts';
 
 const faults = { diskMs: 0, diskFailure: 0, syncFailure: 0, lostWrites: 0, looseSectors: 0.7 };
@@ -40,23 +40,28 @@ function createDisk(): SimulatedDisk {
   return new SimulatedDisk({ clock: new VirtualClock(), random: createRandom(1), faults });
 }
 
-interface EnginePoint extends CrashPoint {
+interface EngineCrashPoint extends CrashPoint {
   /** The log positions that were known to be durable, and that had been written, at this point. */
   readonly durable: number;
   readonly written: number;
 }
 
 /** Writes until there are tables in three levels, and returns all points at which it could crash. */
-async function recordPoints(plain: ReferenceEngine, writes: number): Promise<EnginePoint[]> {
+async function recordPoints(
+  reference: ReferenceEngine,
+  writes: number,
+): Promise<EngineCrashPoint[]> {
   const disk = createDisk();
-  const points: EnginePoint[] = [];
+  const points: EngineCrashPoint[] = [];
   const position = { durable: 0, written: 0 };
   const recorded = recordDisk(disk, (point) => points.push({ ...point, ...position }));
   const engine = await Engine.open(recorded, options);
   const random = createRandom(7);
   for (let index = 1; index <= writes; index++) {
-    const changes = drawChanges(random).map(([key, value]) => [key, value?.slice(0, 40)] as const);
-    plain.write(changes);
+    const changes = randomChanges(random).map(
+      ([key, value]) => [key, value?.slice(0, 40)] as const,
+    );
+    reference.write(changes);
     position.written = index;
     engine.write(toChanges(changes), positionAt(index));
     await engine.room();
@@ -72,21 +77,21 @@ async function recordPoints(plain: ReferenceEngine, writes: number): Promise<Eng
   return points;
 }
 
-const allOf = async (engine: Engine): Promise<unknown> =>
+const readAll = async (engine: Engine): Promise<unknown> =>
   toStrings(await engine.read(everything, Number.POSITIVE_INFINITY));
 
 /** Opens the engine, and compares its contents with the reference at the same position. */
-async function check(disk: SimulatedDisk, plain: ReferenceEngine): Promise<number> {
+async function check(disk: SimulatedDisk, reference: ReferenceEngine): Promise<number> {
   const engine = await Engine.open(mountDisk(disk), options);
   try {
     const { index } = engine.position;
     if (index > 0) assert.deepEqual(engine.position, positionAt(index));
-    const expected = plain.at(index).read({ from: '', to: null }, 1e9);
+    const expected = reference.at(index).read({ from: '', to: null }, 1e9);
     for (let at = index % 9; at < expected.length; at += 9) {
       const [key, value] = expected[at] ?? ['', ''];
       assert.equal(textOf((await engine.get(bytesOf(key))) ?? bytesOf('')), value);
     }
-    assert.deepEqual(await allOf(engine), expected);
+    assert.deepEqual(await readAll(engine), expected);
     return index;
   } finally {
     await engine.close();
@@ -94,49 +99,49 @@ async function check(disk: SimulatedDisk, plain: ReferenceEngine): Promise<numbe
 }
 
 test('after a crash at any byte, the engine has all writes up to its reported position', async () => {
-  const plain = new ReferenceEngine();
-  const points = await recordPoints(plain, isDeep ? 60 : 25);
+  const reference = new ReferenceEngine();
+  const points = await recordPoints(reference, isDeep ? 60 : 25);
   const random = createRandom(3);
   let crashes = 0;
   for (const point of points) {
     for (const { disk, what } of disksAfter(point, random, isDeep ? 61 : 607)) {
       crashes++;
-      const index = await check(disk, plain).catch((error) => {
+      const index = await check(disk, reference).catch((error) => {
         throw new Error(`a crash before "${what}"`, { cause: error });
       });
       assert.ok(index >= point.durable, `"${what}": at ${index}, durable ${point.durable}`);
       assert.ok(index <= point.written, `"${what}": at ${index}, written ${point.written}`);
-      const left = [...disk.files.keys()].filter((name) => name.endsWith('.tmp'));
-      assert.deepEqual(left, [], `leftovers after "${what}"`);
+      const leftovers = [...disk.files.keys()].filter((name) => name.endsWith('.tmp'));
+      assert.deepEqual(leftovers, [], `leftovers after "${what}"`);
     }
   }
   assert.ok(crashes > 1000, `${crashes} crashes`);
 });
 
 /** The snapshot that a member's log refers to, and its expected contents. */
-interface Kept {
+interface RetainedSnapshot {
   readonly manifest: Uint8Array | null;
   readonly entries: unknown;
 }
 
 /** Takes snapshots, receives one as if it came from another engine, and opens again at the last one. */
-async function recordSnapshots(): Promise<(CrashPoint & { readonly kept: Kept })[]> {
-  const points: (CrashPoint & { readonly kept: Kept })[] = [];
-  let kept: Kept = { manifest: null, entries: [] };
+async function recordSnapshots(): Promise<(CrashPoint & { readonly kept: RetainedSnapshot })[]> {
+  const points: (CrashPoint & { readonly kept: RetainedSnapshot })[] = [];
+  let kept: RetainedSnapshot = { manifest: null, entries: [] };
   const disk = recordDisk(createDisk(), (point) => points.push({ ...point, kept }));
   let { engine, snapshot } = await Engine.openAt(disk, null, options);
   const random = createRandom(9);
   let index = 0;
   const write = (): void => {
     for (let writes = 0; writes < 3; writes++) {
-      const changes = drawChanges(random).map(
+      const changes = randomChanges(random).map(
         ([key, value]) => [key, value?.slice(0, 40)] as const,
       );
       engine.write(toChanges(changes), positionAt(++index));
     }
   };
   const keep = async (next: Snapshot): Promise<void> => {
-    kept = { manifest: next.manifest, entries: await allOf(engine) };
+    kept = { manifest: next.manifest, entries: await readAll(engine) };
     snapshot.release();
     snapshot = next;
   };
@@ -174,14 +179,14 @@ test('after a crash at any byte, the engine opens at its last snapshot', async (
       // Opened without a snapshot, the engine must still have a consistent earlier state.
       await (await Engine.open(mountDisk(disk.copy()), options).catch(fail)).close();
       const { engine } = await Engine.openAt(mountDisk(disk), manifest, options).catch(fail);
-      assert.deepEqual(await allOf(engine), entries, what);
+      assert.deepEqual(await readAll(engine), entries, what);
       await engine.close();
     }
   }
 });
 
-function lastDisk(points: readonly EnginePoint[]): SimulatedDisk {
-  const disk = (points.at(-1) as EnginePoint).disk.copy();
+function lastDisk(points: readonly EngineCrashPoint[]): SimulatedDisk {
+  const disk = (points.at(-1) as EngineCrashPoint).disk.copy();
   // Sync the directory, because the engine does not fsync the deletion of obsolete tables.
   disk.syncNames(disk.nameChanges);
   disk.crash(nothingSurvives);
@@ -191,11 +196,11 @@ function lastDisk(points: readonly EnginePoint[]): SimulatedDisk {
 /** Whether the engine rejects a corrupt disk, with an error that names the corrupt file. */
 async function isRefused(
   disk: SimulatedDisk,
-  plain: ReferenceEngine,
+  reference: ReferenceEngine,
   name: string,
 ): Promise<boolean> {
   try {
-    assert.equal(await check(disk, plain), plain.log.length);
+    assert.equal(await check(disk, reference), reference.log.length);
     return false;
   } catch (error) {
     assert.ok(error instanceof EngineFault, String(error));
@@ -207,35 +212,35 @@ async function isRefused(
 }
 
 test('the engine reports a missing, bit-flipped or truncated file by name', async () => {
-  const plain = new ReferenceEngine();
-  const sound = lastDisk(await recordPoints(plain, 60));
-  assert.ok(sound.files.size >= 3, `${sound.files.size} files`);
-  for (const [name, { length }] of sound.files) {
-    const without = sound.copy();
+  const reference = new ReferenceEngine();
+  const intact = lastDisk(await recordPoints(reference, 60));
+  assert.ok(intact.files.size >= 3, `${intact.files.size} files`);
+  for (const [name, { length }] of intact.files) {
+    const without = intact.copy();
     await mountDisk(without).remove(name);
-    assert.ok(await isRefused(without, plain, name), `${name} is missing`);
+    assert.ok(await isRefused(without, reference, name), `${name} is missing`);
     for (let bit = 0; bit < 8 * length; bit += isDeep ? 13 : 131) {
-      const disk = sound.copy();
+      const disk = intact.copy();
       disk.files.get(name)?.flip(bit);
-      assert.ok(await isRefused(disk, plain, name), `bit ${bit} of ${name}`);
+      assert.ok(await isRefused(disk, reference, name), `bit ${bit} of ${name}`);
     }
     for (let end = 0; end < length; end += isDeep ? 5 : 59) {
-      const disk = sound.copy();
+      const disk = intact.copy();
       disk.files.get(name)?.truncate(end);
-      assert.ok(await isRefused(disk, plain, name), `${name} ends at byte ${end}`);
+      assert.ok(await isRefused(disk, reference, name), `${name} ends at byte ${end}`);
     }
   }
 });
 
 test('the engine rejects writes on a full disk, and accepts them again once space is freed', async () => {
   const disk = createDisk();
-  const plain = new ReferenceEngine();
+  const reference = new ReferenceEngine();
   const engine = await Engine.open(mountDisk(disk), options);
   const random = createRandom(5);
   let failures = 0;
   for (let index = 1; index <= 300; index++) {
     if (index % 30 === 0) disk.limitFreeSpace(1500);
-    const changes = drawChanges(random);
+    const changes = randomChanges(random);
     const write = (): void => engine.write(toChanges(changes), positionAt(index));
     try {
       write();
@@ -244,18 +249,18 @@ test('the engine rejects writes on a full disk, and accepts them again once spac
       failures++;
       assert.match((error as Error).message, /ENOSPC: no space left/);
       const durable = engine.durablePosition.index;
-      assert.equal(await check(disk.copy(), plain), durable);
+      assert.equal(await check(disk.copy(), reference), durable);
       disk.capacityBytes = Number.POSITIVE_INFINITY;
       await engine.flush();
       if (engine.position.index < index) write();
     }
-    plain.write(changes);
+    reference.write(changes);
   }
   assert.ok(failures > 3, `${failures} failures`);
   disk.capacityBytes = Number.POSITIVE_INFINITY;
   await engine.flush();
   await engine.close();
-  assert.equal(await check(disk, plain), 300);
+  assert.equal(await check(disk, reference), 300);
 });
 
 test('an open engine holds an exclusive lock on its directory', async () => {

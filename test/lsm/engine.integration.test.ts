@@ -18,7 +18,7 @@ import { decodeManifest } from '../../src/lsm/manifest.ts';
 import { createRandom, nextInteger, type Random } from '../../src/raft/index.ts';
 import { MemoryDisk } from '../persistence/memory-disk.ts';
 import { isDeep } from '../support/tiers.ts';
-import { drawChanges, drawKey, drawRange } from './random-operations.ts';
+import { randomChanges, randomKey, randomRange } from './random-operations.ts';
 import {
   bytesOf,
   ReferenceEngine,
@@ -41,14 +41,14 @@ const positionAt = (index: number): Position => ({
 
 interface OpenView {
   readonly view: View;
-  readonly plain: ReferenceEngine;
+  readonly reference: ReferenceEngine;
 }
 
-class Session {
+class RandomWorkload {
   readonly #disk = new MemoryDisk();
   readonly #random: Random;
   readonly #options: EngineOptions;
-  #plain = new ReferenceEngine();
+  #reference = new ReferenceEngine();
   #views: OpenView[] = [];
   #snapshot: Snapshot | null = null;
   #engine!: Engine;
@@ -63,7 +63,7 @@ class Session {
     for (let step = 0; step < steps; step++) await this.#step();
     for (let times = 0; times < 5; times++) await this.#fillDisk();
     while (this.#views.length > 0) await this.#endView();
-    await this.#check(this.#engine, this.#plain);
+    await this.#check(this.#engine, this.#reference);
     await this.#end();
   }
 
@@ -91,7 +91,7 @@ class Session {
     }
     const { index } = this.#engine.position;
     assert.deepEqual(this.#engine.position, positionAt(index));
-    for (const [at, changes] of this.#plain.log.entries()) {
+    for (const [at, changes] of this.#reference.log.entries()) {
       if (at >= index) this.#engine.write(toChanges(changes), positionAt(at + 1));
     }
   }
@@ -100,11 +100,11 @@ class Session {
     const kind = nextInteger(this.#random, 0, 102);
     if (kind < 67) await this.#write();
     else if (kind < 70) await this.#writeSorted();
-    else if (kind < 80) await this.#check(this.#engine, this.#plain);
+    else if (kind < 80) await this.#check(this.#engine, this.#reference);
     else if (kind < 86) await this.#load();
     else if (kind < 90) {
-      const plain = this.#plain.at(this.#plain.log.length);
-      this.#views.push({ view: this.#engine.view(), plain });
+      const reference = this.#reference.at(this.#reference.log.length);
+      this.#views.push({ view: this.#engine.view(), reference });
     } else if (kind < 94) await this.#endView();
     else if (kind < 95) await this.#engine.flush();
     else if (kind < 96) await this.#engine.compacted();
@@ -119,9 +119,9 @@ class Session {
 
   /** Injects a disk write failure. The next flush must persist the data that could not be written. */
   async #fillDisk(): Promise<void> {
-    let left = nextInteger(this.#random, 0, 6);
+    let remaining = nextInteger(this.#random, 0, 6);
     this.#disk.onChange = (what) => {
-      if (what === 'write' && left-- <= 0) throw new Error('ENOSPC: no space left on device');
+      if (what === 'write' && remaining-- <= 0) throw new Error('ENOSPC: no space left on device');
     };
     await this.#write().catch(() => {});
     await this.#engine.flush().catch(() => {});
@@ -133,7 +133,7 @@ class Session {
   async #takeSnapshot(): Promise<void> {
     this.#snapshot?.release();
     this.#snapshot = await this.#engine.snapshot();
-    assert.deepEqual(this.#snapshot.position, positionAt(this.#plain.log.length));
+    assert.deepEqual(this.#snapshot.position, positionAt(this.#reference.log.length));
   }
 
   /** Installs an earlier snapshot as if another engine had sent it. Open views must keep their newer contents. */
@@ -146,26 +146,26 @@ class Session {
     }
     this.#snapshot.release();
     this.#snapshot = await this.#engine.restore(await receiving.keep());
-    this.#plain = this.#plain.at(position.index);
+    this.#reference = this.#reference.at(position.index);
   }
 
   async #write(): Promise<void> {
-    const changes = drawChanges(this.#random);
-    this.#plain.write(changes);
+    const changes = randomChanges(this.#random);
+    this.#reference.write(changes);
     const parts = nextInteger(this.#random, 0, changes.length + 1);
     if (parts > 0) this.#engine.write(toChanges(changes.slice(0, parts)), null);
-    const position = positionAt(this.#plain.log.length);
+    const position = positionAt(this.#reference.log.length);
     this.#engine.write(toChanges(changes.slice(parts)), position);
     if (nextInteger(this.#random, 0, 3) === 0) await this.#engine.room();
   }
 
   /** Later writes must take precedence over a bulk load, even if they are made before it completes. */
   async #writeSorted(): Promise<void> {
-    const changes = drawChanges(this.#random);
-    this.#plain.write(changes);
+    const changes = randomChanges(this.#random);
+    this.#reference.write(changes);
     const sorted = [...new Map(changes)].sort(([one], [other]) => (one < other ? -1 : 1));
     const writing = this.#engine.writeSorted(toChanges(sorted));
-    this.#engine.write([], positionAt(this.#plain.log.length));
+    this.#engine.write([], positionAt(this.#reference.log.length));
     for (let writes = nextInteger(this.#random, 0, 30); writes > 0; writes--) await this.#write();
     await writing;
   }
@@ -173,51 +173,51 @@ class Session {
   async #endView(): Promise<void> {
     const [open] = this.#views.splice(nextInteger(this.#random, 0, this.#views.length + 1), 1);
     if (open === undefined) return;
-    await this.#check(open.view, open.plain);
-    const range = drawRange(this.#random);
-    assert.equal(await open.view.count(toRange(range)), open.plain.read(range, 1000).length);
+    await this.#check(open.view, open.reference);
+    const range = randomRange(this.#random);
+    assert.equal(await open.view.count(toRange(range)), open.reference.read(range, 1000).length);
     open.view.release();
   }
 
-  async #check(engine: Pick<View, 'get' | 'read'>, plain: ReferenceEngine): Promise<void> {
+  async #check(engine: Pick<View, 'get' | 'read'>, reference: ReferenceEngine): Promise<void> {
     for (let at = 0; at < 5; at++) {
-      const key = drawKey(this.#random);
+      const key = randomKey(this.#random);
       const value = await engine.get(bytesOf(key));
-      assert.equal(value && textOf(value), plain.get(key), JSON.stringify(key));
+      assert.equal(value && textOf(value), reference.get(key), JSON.stringify(key));
     }
-    const range = drawRange(this.#random);
+    const range = randomRange(this.#random);
     const limit = nextInteger(this.#random, 0, 2) === 0 ? 1000 : nextInteger(this.#random, 0, 9);
     for (const isReverse of [false, true]) {
       const entries = toStrings(await engine.read(toRange(range), limit, isReverse));
-      assert.deepEqual(entries, plain.read(range, limit, isReverse), JSON.stringify(range));
+      assert.deepEqual(entries, reference.read(range, limit, isReverse), JSON.stringify(range));
     }
   }
 
   /** Loaded keys must be readable synchronously, and reflect the writes since the load. */
   async #load(): Promise<void> {
-    const keys = [drawKey(this.#random), drawKey(this.#random)];
-    const range = drawRange(this.#random);
+    const keys = [randomKey(this.#random), randomKey(this.#random)];
+    const range = randomRange(this.#random);
     const needs = { keys: keys.map(bytesOf), ranges: [toRange(range)] };
     const loaded = await this.#engine.load(needs);
     for (let writes = nextInteger(this.#random, 0, 30); writes > 0; writes--) await this.#write();
     for (const key of keys) {
       const value = loaded.get(bytesOf(key));
-      assert.equal(value && textOf(value), this.#plain.get(key), JSON.stringify(key));
+      assert.equal(value && textOf(value), this.#reference.get(key), JSON.stringify(key));
     }
     for (const isReverse of [false, true]) {
       for (const limit of [3, 1000]) {
         const entries = toStrings(loaded.read(toRange(range), limit, isReverse));
-        assert.deepEqual(entries, this.#plain.read(range, limit, isReverse));
+        assert.deepEqual(entries, this.#reference.read(range, limit, isReverse));
       }
     }
-    assert.equal(loaded.count(toRange(range)), this.#plain.read(range, 1000).length);
+    assert.equal(loaded.count(toRange(range)), this.#reference.read(range, 1000).length);
     loaded.release();
   }
 }
 
 for (let seed = 1; seed <= (isDeep ? 80 : 8); seed++) {
   test(`the engine matches a reference sorted map under random operations, seed ${seed}`, () =>
-    new Session(seed).run(400));
+    new RandomWorkload(seed).run(400));
 }
 
 test('writeSorted rejects unsorted changes, and the engine accepts writes again after a flush', async () => {
@@ -275,15 +275,15 @@ test('stalled writers do not wait forever after a compaction has failed', async 
     return { ...file, read };
   };
   const engine = await Engine.open(disk);
-  let room: Promise<void> | null = null;
-  for (let index = 1; room === null; index++) {
+  let stall: Promise<void> | null = null;
+  for (let index = 1; stall === null; index++) {
     engine.write(toChanges([['key', `value ${index}`]]), { index, metadata });
     await engine.flush();
-    room = engine.room();
+    stall = engine.room();
   }
   fail(new Error('EIO: i/o error'));
   merging = null;
-  await assert.rejects(room, /EIO/);
+  await assert.rejects(stall, /EIO/);
   await engine.flush();
   await engine.room();
   await engine.close();
@@ -297,9 +297,9 @@ test('writers that outpace a flush are unblocked incrementally, and memtable mem
     engine.write([[Buffer.from(`key ${index}`), new Uint8Array(1000)]], { index, metadata });
     const durable = engine.durablePosition.index;
     assert.ok(index - durable <= 3000, `${index - durable} entries are in memory`);
-    const room = engine.room();
-    if (room === null) continue;
-    await room;
+    const stall = engine.room();
+    if (stall === null) continue;
+    await stall;
     waits.push(engine.durablePosition.index > durable);
   }
   const long = waits.filter((hasEnded) => hasEnded).length;

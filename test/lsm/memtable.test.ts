@@ -28,7 +28,7 @@ const sorted = (map: ReadonlyMap<string, string>): [string, string][] =>
   [...map].sort(([a], [b]) => (a < b ? -1 : 1));
 
 /** Returns the next key of a group, or occasionally a random one, to mimic the store's write pattern. */
-function draw(random: Random, next: Map<string, number>): string {
+function nextKey(random: Random, next: Map<string, number>): string {
   const group = 'abc'[nextInteger(random, 0, 3)] ?? 'a';
   if (nextInteger(random, 0, 5) === 0) {
     next.set(group, nextInteger(random, 0, 3000));
@@ -42,23 +42,24 @@ test('the memtable finds keys that were inserted sequentially under several pref
   for (let seed = 1; seed <= 20; seed++) {
     const random = createRandom(seed);
     const memtable = new Memtable(10_000);
-    const plain = new Map<string, string>();
+    const reference = new Map<string, string>();
     const next = new Map<string, number>();
-    const views: { readonly moment: number; readonly expected: [string, string][] }[] = [];
+    const views: { readonly watermark: number; readonly expected: [string, string][] }[] = [];
     for (let at = 0; at < 3000; at++) {
-      const key = draw(random, next);
+      const key = nextKey(random, next);
       const bytes = Buffer.from(key);
       const isDeletion = nextInteger(random, 0, 10) === 0;
       const value = isDeletion ? undefined : Buffer.from(`${at}`);
       memtable.set(bytes, hashKey(bytes, 0, bytes.length), value);
-      plain.set(key, isDeletion ? 'deleted' : `${at}`);
-      if (at % 700 === 0) views.push({ moment: memtable.pinWatermark(), expected: sorted(plain) });
+      reference.set(key, isDeletion ? 'deleted' : `${at}`);
+      if (at % 700 === 0)
+        views.push({ watermark: memtable.pinWatermark(), expected: sorted(reference) });
     }
-    assert.deepEqual(contents(memtable, latestWatermark), sorted(plain), `seed ${seed}`);
-    for (const { moment: watermark, expected } of views) {
+    assert.deepEqual(contents(memtable, latestWatermark), sorted(reference), `seed ${seed}`);
+    for (const { watermark, expected } of views) {
       assert.deepEqual(contents(memtable, watermark), expected, `seed ${seed}`);
     }
-    for (const [key, value] of plain) {
+    for (const [key, value] of reference) {
       const bytes = Buffer.from(key);
       const node = memtable.find(bytes, hashKey(bytes, 0, bytes.length), latestWatermark);
       const found = memtable.valueOf(node);

@@ -6,38 +6,38 @@
 import type { Change, Entries, KeyRange } from '../../src/lsm/index.ts';
 
 /** Keys and values as strings with one character for each byte. */
-export type PlainChange = readonly [key: string, value: string | undefined];
+export type StringChange = readonly [key: string, value: string | undefined];
 
 export const bytesOf = (text: string): Uint8Array => new Uint8Array(Buffer.from(text, 'latin1'));
 export const textOf = (bytes: Uint8Array): string => Buffer.from(bytes).toString('latin1');
 
-export const toChanges = (changes: readonly PlainChange[]): readonly Change[] =>
+export const toChanges = (changes: readonly StringChange[]): readonly Change[] =>
   changes.map(([key, value]) => [bytesOf(key), value === undefined ? undefined : bytesOf(value)]);
 
 export const toStrings = (entries: Entries): readonly (readonly [string, string])[] =>
   entries.map(([key, value]) => [textOf(key), textOf(value)]);
 
-export interface PlainRange {
+export interface StringRange {
   readonly from: string;
   readonly to: string | null;
 }
 
-export const toRange = ({ from, to }: PlainRange): KeyRange => ({
+export const toRange = ({ from, to }: StringRange): KeyRange => ({
   from: bytesOf(from),
   to: to === null ? null : bytesOf(to),
 });
 
 export class ReferenceEngine {
   /** The log of writes. The first entry has index 1. */
-  readonly log: (readonly PlainChange[])[] = [];
+  readonly log: (readonly StringChange[])[] = [];
   readonly #values = new Map<string, string>();
 
-  write(changes: readonly PlainChange[]): void {
+  write(changes: readonly StringChange[]): void {
     this.log.push(changes);
     this.#apply(changes);
   }
 
-  #apply(changes: readonly PlainChange[]): void {
+  #apply(changes: readonly StringChange[]): void {
     for (const [key, value] of changes) {
       if (value === undefined) this.#values.delete(key);
       else this.#values.set(key, value);
@@ -55,7 +55,7 @@ export class ReferenceEngine {
     return this.#values.get(key);
   }
 
-  read({ from, to }: PlainRange, limit: number, isReverse = false): (readonly [string, string])[] {
+  read({ from, to }: StringRange, limit: number, isReverse = false): (readonly [string, string])[] {
     const inside = [...this.#values]
       .filter(([key]) => key >= from && (to === null || key < to))
       .sort(([a], [b]) => (a < b ? -1 : 1));

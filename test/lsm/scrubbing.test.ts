@@ -4,12 +4,12 @@ import { setImmediate } from 'node:timers/promises';
 import { Engine, type FileDamage } from '../../src/lsm/index.ts';
 import { readErrorOf } from '../../src/persistence/read-error.ts';
 import { MemoryDisk } from '../persistence/memory-disk.ts';
-import { damagesOf, scrubbed, systemError } from '../persistence/scrubbed.ts';
+import { corruptionsOf, runScrub, systemError } from '../persistence/scrubbed.ts';
 
 const keyOf = (number: number): Buffer => Buffer.from(`key ${number}`);
 
 /** An engine with one table of several blocks. */
-async function usedEngine(disk = new MemoryDisk()) {
+async function openPopulatedEngine(disk = new MemoryDisk()) {
   const reported: FileDamage[] = [];
   const engine = await Engine.open(disk, { cacheBytes: 0, onDamage: (it) => reported.push(it) });
   for (let at = 0; at < 100; at++) engine.write([[keyOf(at), Buffer.alloc(100, at)]]);
@@ -19,49 +19,49 @@ async function usedEngine(disk = new MemoryDisk()) {
 }
 
 test('a scrub detects any corruption of an SSTable, even while the engine has the old file open', async () => {
-  const { disk, engine, table } = await usedEngine();
+  const { disk, engine, table } = await openPopulatedEngine();
   const bytes = disk.files.get(table) as Buffer;
-  for (const [way, damaged] of damagesOf(bytes, 23)) {
+  for (const [description, damaged] of corruptionsOf(bytes, 23)) {
     if (damaged === null) disk.files.delete(table);
     else disk.files.set(table, damaged);
-    assert.equal(await scrubbed(engine.scrub(5000)), `damaged ${table}`, way);
+    assert.equal(await runScrub(engine.scrub(5000)), `damaged ${table}`, description);
   }
   disk.files.set(table, bytes);
-  assert.equal(await scrubbed(engine.scrub(5000)), 'intact');
+  assert.equal(await runScrub(engine.scrub(5000)), 'intact');
   await engine.close();
   assert.equal(disk.openFiles, 0);
 });
 
 test('a scrub rewrites a corrupt manifest', async () => {
-  const { disk, engine } = await usedEngine();
-  for (const [way, damaged] of damagesOf(disk.files.get('manifest') as Buffer, 7)) {
+  const { disk, engine } = await openPopulatedEngine();
+  for (const [description, damaged] of corruptionsOf(disk.files.get('manifest') as Buffer, 7)) {
     if (damaged === null) disk.files.delete('manifest');
     else disk.files.set('manifest', damaged);
-    assert.equal(await scrubbed(engine.scrub(5000)), 'repaired manifest', way);
-    assert.equal(await scrubbed(engine.scrub(5000)), 'intact', way);
+    assert.equal(await runScrub(engine.scrub(5000)), 'repaired manifest', description);
+    assert.equal(await runScrub(engine.scrub(5000)), 'intact', description);
   }
   const reopened = await Engine.open(disk.copy());
   assert.deepEqual(await reopened.get(keyOf(7)), Buffer.alloc(100, 7));
 });
 
 test('a scrub completes even if rewriting the manifest fails, and the next scrub rewrites it', async (t) => {
-  const { disk, engine } = await usedEngine();
+  const { disk, engine } = await openPopulatedEngine();
   disk.files.delete('manifest');
   const renaming = t.mock.method(disk, 'rename', () => Promise.reject(systemError('ENOSPC')));
-  assert.equal(await scrubbed(engine.scrub(5000)), 'intact');
+  assert.equal(await runScrub(engine.scrub(5000)), 'intact');
   renaming.mock.restore();
-  assert.equal(await scrubbed(engine.scrub(5000)), 'repaired manifest');
+  assert.equal(await runScrub(engine.scrub(5000)), 'repaired manifest');
 });
 
 test('a scrub verifies an obsolete SSTable that a snapshot still references', async () => {
-  const { disk, engine, table } = await usedEngine();
+  const { disk, engine, table } = await openPopulatedEngine();
   const snapshot = await engine.snapshot();
   for (let at = 0; at < 100; at++) engine.write([[keyOf(at), undefined]]);
   await engine.purge();
   disk.files.delete(table);
-  assert.equal(await scrubbed(engine.scrub(5000)), `damaged ${table}`);
+  assert.equal(await runScrub(engine.scrub(5000)), `damaged ${table}`);
   snapshot.release();
-  assert.equal(await scrubbed(engine.scrub(5000)), 'intact');
+  assert.equal(await runScrub(engine.scrub(5000)), 'intact');
 });
 
 test('flushes and compactions during a scrub cause no false corruption reports', async () => {
@@ -72,7 +72,7 @@ test('flushes and compactions during a scrub cause no false corruption reports',
   let isWriting = true;
   const results = new Set<string>();
   const scrub = (async () => {
-    while (isWriting) results.add(await scrubbed(slowly()));
+    while (isWriting) results.add(await runScrub(slowly()));
   })();
   for (let at = 0; at < 2000; at++) {
     engine.write([[keyOf((at * 769) % 300), Buffer.alloc(500)]]);
@@ -99,7 +99,7 @@ const uses: { readonly [name: string]: Use } = {
 
 for (const [name, use] of Object.entries(uses)) {
   test(`${name} reports a corrupt SSTable`, async () => {
-    const { disk, engine, table, reported } = await usedEngine();
+    const { disk, engine, table, reported } = await openPopulatedEngine();
     disk.files.get(table)?.fill(255, 10, 11);
     await assert.rejects(use(engine, table), { problem: 'damaged' });
     assert.equal(reported[0]?.where, `/data/n1/${table}, byte 0`);
@@ -116,7 +116,7 @@ for (const [name, use] of Object.entries(uses)) {
         read: (...part) => (file === broken ? Promise.reject(systemError('EIO')) : read(...part)),
       };
     };
-    const { engine, table, reported } = await usedEngine(disk);
+    const { engine, table, reported } = await openPopulatedEngine(disk);
     broken = table;
     await assert.rejects(
       use(engine, table),
@@ -127,7 +127,7 @@ for (const [name, use] of Object.entries(uses)) {
 }
 
 test('a read failure while sending or receiving a snapshot reports the failing path', async () => {
-  const { disk, engine, table } = await usedEngine();
+  const { disk, engine, table } = await openPopulatedEngine();
   const snapshot = await engine.snapshot();
   const isOf = (path: string) => (error: unknown) => readErrorOf(error)?.path === path;
   const read = disk.read.bind(disk);
@@ -140,7 +140,7 @@ test('a read failure while sending or receiving a snapshot reports the failing p
 });
 
 test('a snapshot sender detects an SSTable that is truncated during the transfer', async () => {
-  const { disk, engine, table, reported } = await usedEngine();
+  const { disk, engine, table, reported } = await openPopulatedEngine();
   const snapshot = await engine.snapshot();
   await snapshot.read(table, 0, 100);
   disk.files.set(table, (disk.files.get(table) as Buffer).subarray(0, 150));
@@ -149,7 +149,7 @@ test('a snapshot sender detects an SSTable that is truncated during the transfer
 });
 
 test('a snapshot sender detects an SSTable corrupted during the transfer, before the last chunk', async () => {
-  const { disk, engine, table, reported } = await usedEngine();
+  const { disk, engine, table, reported } = await openPopulatedEngine();
   const snapshot = await engine.snapshot();
   await snapshot.read(table, 0, 100);
   disk.files.get(table)?.fill(255, 150, 151);

@@ -5,7 +5,7 @@ import { test } from 'node:test';
 import { Engine, type EngineOptions, type Receiving, type Snapshot } from '../../src/lsm/index.ts';
 import { createRandom } from '../../src/raft/index.ts';
 import { MemoryDisk } from '../persistence/memory-disk.ts';
-import { drawChanges } from './random-operations.ts';
+import { randomChanges } from './random-operations.ts';
 import { bytesOf, ReferenceEngine, toChanges, toStrings } from './reference-engine.ts';
 
 const options: EngineOptions = { memtableBytes: 8000, tableBytes: 8000 };
@@ -14,15 +14,15 @@ const metadata = bytesOf('term 7');
 
 async function fill(
   engine: Engine,
-  plain: ReferenceEngine,
+  reference: ReferenceEngine,
   seed: number,
   last: number,
 ): Promise<void> {
   const random = createRandom(seed);
-  while (plain.log.length < last) {
-    const changes = drawChanges(random);
-    plain.write(changes);
-    engine.write(toChanges(changes), { index: plain.log.length, metadata });
+  while (reference.log.length < last) {
+    const changes = randomChanges(random);
+    reference.write(changes);
+    engine.write(toChanges(changes), { index: reference.log.length, metadata });
     await engine.room();
   }
 }
@@ -31,35 +31,36 @@ async function contentsOf(engine: Pick<Engine, 'read'>): Promise<unknown> {
   return toStrings(await engine.read(everything, Number.POSITIVE_INFINITY));
 }
 
-const contents = (plain: ReferenceEngine): unknown => plain.read({ from: '', to: null }, 1e9);
+const contents = (reference: ReferenceEngine): unknown =>
+  reference.read({ from: '', to: null }, 1e9);
 
 /** Sends the missing files, and stops after `bytes` bytes. */
 async function send(snapshot: Snapshot, receiving: Receiving, bytes: number): Promise<void> {
-  let left = bytes;
+  let remaining = bytes;
   for (const { name, from, bytes: length } of receiving.missing) {
-    for (let at = from; at < length && left > 0; ) {
+    for (let at = from; at < length && remaining > 0; ) {
       const part = await snapshot.read(name, at, 1000);
       await receiving.write(name, at, part);
       at += part.length;
-      left -= part.length;
+      remaining -= part.length;
     }
   }
 }
 
 test('a chunked engine snapshot transfer resumes after the receiver restarts', async () => {
-  const [leaderPlain, followerPlain] = [new ReferenceEngine(), new ReferenceEngine()];
+  const [leaderReference, followerReference] = [new ReferenceEngine(), new ReferenceEngine()];
   const leader = await Engine.open(new MemoryDisk(), options);
-  await fill(leader, leaderPlain, 1, 300);
+  await fill(leader, leaderReference, 1, 300);
   const snapshot = await leader.snapshot();
-  const sent = contents(leaderPlain);
+  const sent = contents(leaderReference);
   assert.ok(snapshot.files.length > 4, `${snapshot.files.length} files`);
   // The snapshot is unaffected by the leader's later writes.
-  await fill(leader, leaderPlain, 2, 600);
+  await fill(leader, leaderReference, 2, 600);
   await leader.compacted();
 
   const disk = new MemoryDisk();
   let follower = await Engine.open(disk, options);
-  await fill(follower, followerPlain, 3, 100);
+  await fill(follower, followerReference, 3, 100);
   const total = snapshot.files.reduce((sum, { bytes }) => sum + bytes, 0);
   const first = await follower.receive(snapshot.manifest);
   await send(snapshot, first, total / 2);
@@ -71,14 +72,18 @@ test('a chunked engine snapshot transfer resumes after the receiver restarts', a
   await follower.close();
 
   follower = await Engine.open(disk, options);
-  assert.deepEqual(await contentsOf(follower), contents(followerPlain));
+  assert.deepEqual(await contentsOf(follower), contents(followerReference));
   const second = await follower.receive(snapshot.manifest);
   assert.equal(second.missing.length, length, 'complete files are not sent again');
   await send(snapshot, second, total);
   const before = follower.view();
   await second.finish();
   assert.deepEqual(await contentsOf(follower), sent);
-  assert.deepEqual(await contentsOf(before), contents(followerPlain), 'an open view is unchanged');
+  assert.deepEqual(
+    await contentsOf(before),
+    contents(followerReference),
+    'an open view is unchanged',
+  );
   before.release();
   assert.deepEqual(follower.position, { index: 300, metadata });
   follower.write([[bytesOf('new'), bytesOf('value')]], { index: 301, metadata });
@@ -88,17 +93,17 @@ test('a chunked engine snapshot transfer resumes after the receiver restarts', a
   follower = await Engine.open(disk, options);
   assert.equal(follower.position.index, 301);
   assert.equal(((await contentsOf(follower)) as unknown[]).length, (sent as unknown[]).length + 1);
-  const left = [...disk.files.keys()].filter((name) => !/^(manifest|\d+\.table)$/.test(name));
-  assert.deepEqual(left, []);
+  const remaining = [...disk.files.keys()].filter((name) => !/^(manifest|\d+\.table)$/.test(name));
+  assert.deepEqual(remaining, []);
   await follower.close();
   snapshot.release();
   await leader.close();
 });
 
 test('SSTables shared with an earlier snapshot are not transferred again, and are verified only once', async (t) => {
-  const plain = new ReferenceEngine();
+  const reference = new ReferenceEngine();
   const leader = await Engine.open(new MemoryDisk(), options);
-  await fill(leader, plain, 1, 300);
+  await fill(leader, reference, 1, 300);
   await leader.flush();
   await leader.compacted();
   const snapshot = await leader.snapshot();
@@ -125,14 +130,14 @@ test('SSTables shared with an earlier snapshot are not transferred again, and ar
   assert.equal(last.missing.length, 1);
   await send(snapshot, last, Number.POSITIVE_INFINITY);
   await last.finish();
-  assert.deepEqual(await contentsOf(follower), contents(plain));
+  assert.deepEqual(await contentsOf(follower), contents(reference));
 });
 
 test('a snapshot file that is corrupted in transit is requested again', async () => {
-  const plain = new ReferenceEngine();
+  const reference = new ReferenceEngine();
   const disk = new MemoryDisk();
   const leader = await Engine.open(disk, options);
-  await fill(leader, plain, 1, 100);
+  await fill(leader, reference, 1, 100);
   const snapshot = await leader.snapshot();
   const follower = await Engine.open(new MemoryDisk(), options);
   const receiving = await follower.receive(snapshot.manifest);
@@ -148,7 +153,7 @@ test('a snapshot file that is corrupted in transit is requested again', async ()
   disk.files.set(file.name, stored);
   await send(snapshot, receiving, Number.POSITIVE_INFINITY);
   await receiving.finish();
-  assert.deepEqual(await contentsOf(follower), contents(plain));
+  assert.deepEqual(await contentsOf(follower), contents(reference));
   await follower.close();
   await leader.close();
 });
@@ -176,12 +181,12 @@ for (const [when, sentBytes] of [
 test('an engine snapshot has the contents at the time of the call, and openAt restores them', async () => {
   const disk = new MemoryDisk();
   let engine = await Engine.open(disk, options);
-  const plain = new ReferenceEngine();
-  await fill(engine, plain, 1, 200);
+  const reference = new ReferenceEngine();
+  await fill(engine, reference, 1, 200);
   const taking = engine.snapshot();
-  const expected = contents(plain);
+  const expected = contents(reference);
   // Memtables become full while the snapshot is still being taken.
-  await fill(engine, plain, 2, 600);
+  await fill(engine, reference, 2, 600);
   const snapshot = await taking;
   assert.equal(snapshot.position.index, 200);
   await engine.compacted();
@@ -193,7 +198,7 @@ test('an engine snapshot has the contents at the time of the call, and openAt re
     engine = opened.engine;
     assert.deepEqual(await contentsOf(engine), expected);
     assert.deepEqual(opened.snapshot.files, snapshot.files);
-    const again = plain.at(200);
+    const again = reference.at(200);
     await fill(engine, again, 3, 700);
     await engine.compacted();
     assert.deepEqual(await contentsOf(engine), contents(again));
@@ -212,15 +217,16 @@ test('an engine that has filled the disk reopens by deleting its unreferenced fi
   const sent = await leader.snapshot();
   const disk = new MemoryDisk();
   const { engine } = await Engine.openAt(disk, null, options);
-  const plain = new ReferenceEngine();
-  await fill(engine, plain, 2, 100);
+  const reference = new ReferenceEngine();
+  await fill(engine, reference, 2, 100);
   const { manifest } = await engine.snapshot();
-  const expected = contents(plain);
+  const expected = contents(reference);
   await engine.compacted();
   const used = (): number => [...disk.files.values()].reduce((sum, { length }) => sum + length, 0);
-  const room = used() + 3500;
+  const capacityBytes = used() + 3500;
   disk.onChange = (what) => {
-    if (what === 'write' && used() >= room) throw new Error('ENOSPC: no space left on device');
+    if (what === 'write' && used() >= capacityBytes)
+      throw new Error('ENOSPC: no space left on device');
   };
   const receiving = await engine.receive(sent.manifest);
   await assert.rejects(send(sent, receiving, Number.POSITIVE_INFINITY), /ENOSPC/);
@@ -256,55 +262,55 @@ test('an engine snapshot taken after a disk-full error has the contents at the t
 });
 
 test('a snapshot stored with Receiving.keep can be installed later, even after a restart', async () => {
-  const [leaderPlain, plain] = [new ReferenceEngine(), new ReferenceEngine()];
+  const [leaderReference, reference] = [new ReferenceEngine(), new ReferenceEngine()];
   const leader = await Engine.open(new MemoryDisk(), options);
-  await fill(leader, leaderPlain, 1, 300);
+  await fill(leader, leaderReference, 1, 300);
   const sent = await leader.snapshot();
   const disk = new MemoryDisk();
   const follower = await Engine.open(disk, options);
-  await fill(follower, plain, 2, 100);
+  await fill(follower, reference, 2, 100);
   const receiving = await follower.receive(sent.manifest);
   await send(sent, receiving, Number.POSITIVE_INFINITY);
   const manifest = await receiving.keep();
   await follower.flush();
   follower.write([], { index: 101, metadata });
-  let left = 1;
+  let remaining = 1;
   disk.onChange = (what) => {
-    if (what === 'write' && left-- <= 0) throw new Error('ENOSPC: no space left on device');
+    if (what === 'write' && remaining-- <= 0) throw new Error('ENOSPC: no space left on device');
   };
   const flushed = follower.flush();
   await assert.rejects(follower.restore(manifest), /ENOSPC/);
   await flushed;
   disk.onChange = () => {};
-  assert.deepEqual(await contentsOf(follower), contents(plain));
+  assert.deepEqual(await contentsOf(follower), contents(reference));
   assert.equal(follower.position.index, 101);
   const killed = disk.copy();
   const snapshot = await follower.restore(manifest);
-  assert.deepEqual(await contentsOf(follower), contents(leaderPlain));
+  assert.deepEqual(await contentsOf(follower), contents(leaderReference));
   assert.deepEqual(snapshot.position, sent.position);
   await follower.close();
   await assert.rejects(follower.restore(null), /the engine is closed/);
   const { engine } = await Engine.openAt(killed, manifest, options);
-  assert.deepEqual(await contentsOf(engine), contents(leaderPlain));
+  assert.deepEqual(await contentsOf(engine), contents(leaderReference));
   await engine.close();
   await leader.close();
 });
 
 for (const call of ['snapshot', 'flush'] as const) {
   test(`${call}() is rejected while a snapshot is being installed, so old data cannot reappear`, async () => {
-    let goOn = (): void => {};
+    let resume = (): void => {};
     let pausing = Promise.resolve();
     const engine = await Engine.open(new MemoryDisk(), { ...options, pause: () => pausing });
     engine.write([[bytesOf('key'), bytesOf('first')]]);
     const { manifest } = await engine.snapshot();
     engine.write([[bytesOf('key'), bytesOf('second')]]);
     pausing = new Promise((resolve) => {
-      goOn = resolve;
+      resume = resolve;
     });
     const restoring = engine.restore(manifest);
     const refused = assert.rejects(engine[call](), /a snapshot is replacing the contents/);
     await restoring;
-    goOn();
+    resume();
     await refused;
     assert.deepEqual(await contentsOf(engine), [['key', 'first']]);
     await engine.close();

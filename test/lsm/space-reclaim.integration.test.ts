@@ -12,7 +12,7 @@ const keyOf = (number: number): Buffer => Buffer.from(`key ${1000 + number}`);
  * Opens an engine that may reserve `limits.mergeBytes` for a regular compaction, and `limits.urgentBytes` for an urgent
  * one.
  */
-async function tightEngine() {
+async function openSpaceLimitedEngine() {
   const disk = new MemoryDisk();
   const limits = { mergeBytes: 0, urgentBytes: Number.POSITIVE_INFINITY };
   const claim = { use() {}, end() {} };
@@ -34,7 +34,7 @@ async function tightEngine() {
 }
 
 test('without disk space for compactions, writes continue and SSTables stay small', async () => {
-  const { engine, fill, limits } = await tightEngine();
+  const { engine, fill, limits } = await openSpaceLimitedEngine();
   await fill(3000);
   assert.ok(engine.waitsForSpace && engine.tableCount > 32, `${engine.tableCount} tables`);
   assert.ok(engine.largestTableBytes <= 8000, `${engine.largestTableBytes}`);
@@ -47,7 +47,7 @@ test('without disk space for compactions, writes continue and SSTables stay smal
 });
 
 test('purge falls back to space-reclaiming compaction if a regular compaction does not fit', async () => {
-  const { engine, fill } = await tightEngine();
+  const { engine, fill } = await openSpaceLimitedEngine();
   await fill(600);
   const fullBytes = engine.diskBytes;
   for (let at = 0; at < 600; at++) if (at % 4 !== 0) engine.write([[keyOf(at), undefined]]);
@@ -59,7 +59,7 @@ test('purge falls back to space-reclaiming compaction if a regular compaction do
 });
 
 test('an SSTable with only obsolete entries is dropped on a full disk, while other tables wait for free space', async () => {
-  const { engine, fill, limits } = await tightEngine();
+  const { engine, fill, limits } = await openSpaceLimitedEngine();
   await fill(600);
   limits.urgentBytes = 0;
   for (let at = 0; at < 600; at += 2) engine.write([[keyOf(at), undefined]]);
@@ -75,7 +75,7 @@ test('an SSTable with only obsolete entries is dropped on a full disk, while oth
 });
 
 test('an SSTable moves to another level only if there is disk space for the new manifest', async () => {
-  const { disk, engine, limits } = await tightEngine();
+  const { disk, engine, limits } = await openSpaceLimitedEngine();
   limits.urgentBytes = -1;
   for (const at of [4, 3, 2, 1]) {
     engine.write([[keyOf(at), Buffer.alloc(100)]]);
@@ -92,7 +92,7 @@ test('an SSTable moves to another level only if there is disk space for the new 
 });
 
 test('a snapshot retains SSTables replaced by space-reclaiming compaction until it is released', async () => {
-  const { engine, fill } = await tightEngine();
+  const { engine, fill } = await openSpaceLimitedEngine();
   await fill(100);
   const snapshot = await engine.snapshot();
   const fullBytes = engine.diskBytes;
@@ -104,7 +104,7 @@ test('a snapshot retains SSTables replaced by space-reclaiming compaction until 
 });
 
 test('a compaction that runs out of disk space despite its reservation waits, and writes continue', async () => {
-  const { disk, engine, fill, limits } = await tightEngine();
+  const { disk, engine, fill, limits } = await openSpaceLimitedEngine();
   await fill(300);
   limits.mergeBytes = Number.POSITIVE_INFINITY;
   disk.onChange = (what) => {
@@ -121,7 +121,7 @@ test('the engine returns correct data while free disk space varies, including af
   for (let seed = 1; seed <= 10; seed++) {
     const random = createRandom(seed);
     const below = (end: number): number => nextInteger(random, 0, end);
-    const { disk, engine, limits } = await tightEngine();
+    const { disk, engine, limits } = await openSpaceLimitedEngine();
     const model = new Map<string, string>();
     const working: Promise<void>[] = [];
     for (let step = 0; step < 1500; step++) {
@@ -145,7 +145,7 @@ test('the engine returns correct data while free disk space varies, including af
 });
 
 test('a compaction that waited for disk space does not start while a snapshot is being installed', async () => {
-  const { disk, engine, fill, limits } = await tightEngine();
+  const { disk, engine, fill, limits } = await openSpaceLimitedEngine();
   await fill(600);
   limits.mergeBytes = Number.POSITIVE_INFINITY;
   const opened: string[] = [];

@@ -9,17 +9,17 @@ const create = () => new EncodedSnapshots(new KeyValueMachine(), keyValueSnapsho
 
 test('a machine restored from an encoded snapshot returns the same results as the original', () => {
   const machine = create();
-  const texts = ['1', '"1"', '[1]', '{"b":1,"a":"x\\ny"}', 'null', '9007199254740993', '"ü"'];
-  for (const text of texts) {
+  const sources = ['1', '"1"', '[1]', '{"b":1,"a":"x\\ny"}', 'null', '9007199254740993', '"ü"'];
+  for (const text of sources) {
     const json = parseJson(text);
     machine.apply({ kind: 'write', key: json, value: json });
   }
   const copy = create();
   copy.apply({ kind: 'write', key: 'gone', value: 1 });
   copy.restore(machine.snapshot());
-  for (const text of texts) {
-    const answer = copy.query({ kind: 'read', key: parseJson(text) });
-    assert.equal(answer.kind === 'value' ? stringifyJson(answer.value) : answer.kind, text);
+  for (const text of sources) {
+    const result = copy.query({ kind: 'read', key: parseJson(text) });
+    assert.equal(result.kind === 'value' ? stringifyJson(result.value) : result.kind, text);
   }
   assert.deepEqual(copy.query({ kind: 'read', key: 'gone' }), { kind: 'absent' });
 });

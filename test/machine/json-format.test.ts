@@ -6,7 +6,7 @@ import { ExactNumber } from '../../src/machine/json.ts';
 import { bytesFormat, jsonFormat } from '../../src/machine/json-format.ts';
 import { findJsonProblem } from '../../src/machine/json-problem.ts';
 
-const anything = jsonFormat((value) => value as unknown);
+const format = jsonFormat((value) => value as unknown);
 
 const serializable: readonly unknown[] = [
   null,
@@ -24,13 +24,13 @@ const serializable: readonly unknown[] = [
 
 test('jsonFormat round-trips JSON values', () => {
   for (const value of serializable) {
-    assert.deepEqual(anything.decode(anything.encode(value)), value);
+    assert.deepEqual(format.decode(format.encode(value)), value);
   }
 });
 
 test('jsonFormat preserves numbers that a double cannot represent', () => {
   const value = { big: new ExactNumber('9007199254740993') };
-  assert.deepEqual(anything.decode(anything.encode(value)), value);
+  assert.deepEqual(format.decode(format.encode(value)), value);
 });
 
 class Point {
@@ -40,7 +40,7 @@ class Point {
 const circular: { self?: unknown } = {};
 circular.self = circular;
 
-const refused: readonly [value: unknown, fault: RegExp][] = [
+const invalidValues: readonly [value: unknown, fault: RegExp][] = [
   [undefined, /^it is undefined/],
   [Number.NaN, /^it is NaN/],
   [[1, Number.POSITIVE_INFINITY], /^\[1\] is Infinity/],
@@ -59,10 +59,10 @@ const refused: readonly [value: unknown, fault: RegExp][] = [
   [circular, /nested more than 500 levels deep: is there a circular reference\?/],
 ];
 
-for (const [value, fault] of refused) {
+for (const [value, fault] of invalidValues) {
   test(`jsonFormat rejects a non-JSON value with the error: ${fault.source}`, () => {
     assert.match(findJsonProblem(value) ?? '', fault);
-    assert.throws(() => anything.encode(value), {
+    assert.throws(() => format.encode(value), {
       name: 'TypeError',
       message: /JSON cannot represent/,
     });
@@ -82,15 +82,15 @@ test('bytesFormat copies bytes when encoding and decoding', () => {
 test('jsonFormat explains the error when data exceeds the maximum string length', (t) => {
   const tooLong = { name: 'RangeError', message: /longer than 512 MiB.*linesFormat.*bytesFormat/ };
   // The buffer is never written, so it uses no physical memory.
-  assert.throws(() => anything.decode(new Uint8Array(2 ** 31)), tooLong);
+  assert.throws(() => format.decode(new Uint8Array(2 ** 31)), tooLong);
   t.mock.method(TextDecoder.prototype, 'decode', () => {
     throw Object.assign(new Error('Cannot create a string'), { code: 'ERR_STRING_TOO_LONG' });
   });
-  assert.throws(() => anything.decode(new Uint8Array(10)), tooLong);
+  assert.throws(() => format.decode(new Uint8Array(10)), tooLong);
   t.mock.method(JSON, 'stringify', () => {
     throw new RangeError('Invalid string length');
   });
-  assert.throws(() => anything.encode('x'), tooLong);
+  assert.throws(() => format.encode('x'), tooLong);
 });
 
 test('bytesFormat copies a Buffer, and the copy is a Buffer', () => {

@@ -10,7 +10,7 @@ import {
 import { relativeCpuCost } from '../support/cost.ts';
 
 test('parseJson and stringifyJson round-trip values, including numbers beyond double precision', () => {
-  const texts = [
+  const sources = [
     'null',
     'true',
     '0',
@@ -33,7 +33,7 @@ test('parseJson and stringifyJson round-trip values, including numbers beyond do
     '{"__proto__":1.0,"constructor":{"toString":9007199254740993}}',
     '{"é":"\\ud800"}',
   ];
-  for (const text of texts) assert.equal(stringifyJson(parseJson(text)), text);
+  for (const text of sources) assert.equal(stringifyJson(parseJson(text)), text);
 });
 
 test('parseJson returns plain JavaScript values for ordinary JSON', () => {
@@ -43,11 +43,11 @@ test('parseJson returns plain JavaScript values for ordinary JSON', () => {
 });
 
 test('parseJson rejects invalid JSON with the same error as JSON.parse', () => {
-  const texts = [
+  const sources = [
     ...['', '01', '1.', '--1', '[9007199254740993', 'NaN', '1e', '"a', '1 2', 'e1.50', '[1.0,]'],
     ...['{12345678901234567890:1}', '{"a":1,1.0:2}', '{-0:1}', '[1.0"a"]', '[01.0]', '[1.0,-]'],
   ];
-  for (const text of texts) {
+  for (const text of sources) {
     assert.throws(
       () => JSON.parse(text),
       (fault: SyntaxError) => {
@@ -129,7 +129,7 @@ test('canonicalJson returns equal strings exactly for equal values', () => {
 test('canonicalJson takes linear time for a long number with many zeros', async () => {
   const zeros = '0'.repeat(1_000_000);
   const canonical = (last: number): string => canonicalJson(parseJson(`1${zeros}${last}`));
-  const works = await relativeCpuCost(() => assert.notEqual(canonical(1), canonical(2)));
+  const cost = await relativeCpuCost(() => assert.notEqual(canonical(1), canonical(2)));
   // A quadratic algorithm would take minutes, thousands of times longer than the baseline used for comparison.
-  assert.ok(works < 100, `${works} times the reference workload`);
+  assert.ok(cost < 100, `${cost} times the reference workload`);
 });

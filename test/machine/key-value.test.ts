@@ -85,8 +85,16 @@ test('the key-value parsers accept valid commands and results, and reject invali
   ];
   for (const result of results) assert.deepEqual(parseKeyValueResult(result), result);
 
-  const nonsense = [null, 7, [], {}, { kind: 'write' }, { kind: 'write', key: 1 }, { kind: 'x' }];
-  for (const value of nonsense) {
+  const invalidValues = [
+    null,
+    7,
+    [],
+    {},
+    { kind: 'write' },
+    { kind: 'write', key: 1 },
+    { kind: 'x' },
+  ];
+  for (const value of invalidValues) {
     assert.throws(() => parseKeyValueCommand(value), TypeError);
     assert.throws(() => parseKeyValueResult(value), TypeError);
   }

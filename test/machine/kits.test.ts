@@ -8,16 +8,19 @@ import { createRandom, nextFraction } from '../../src/raft/index.ts';
 import type { Operation } from '../../src/replica/index.ts';
 import { type MachineFixture, machineFixtures } from './random-operations.ts';
 
-function operationsOf({ draw }: MachineFixture, count: number): Operation<unknown, unknown>[] {
+function operationsOf(
+  { randomOperation }: MachineFixture,
+  count: number,
+): Operation<unknown, unknown>[] {
   const random = createRandom(7);
-  return Array.from({ length: count }, () => draw(() => nextFraction(random)));
+  return Array.from({ length: count }, () => randomOperation(() => nextFraction(random)));
 }
 
 const jsonRoundTrip = (value: unknown): unknown => parseJson(stringifyJson(value));
 
-for (const drawn of machineFixtures) {
-  const { name, kit } = drawn;
-  const operations = operationsOf(drawn, 300);
+for (const fixture of machineFixtures) {
+  const { name, kit } = fixture;
+  const operations = operationsOf(fixture, 300);
 
   test(`${name}: commands and results survive a JSON round trip`, () => {
     const [machine, other] = [kit.create(), kit.create()];
@@ -38,9 +41,9 @@ for (const drawn of machineFixtures) {
     for (const operation of operations) {
       if (operation.kind === 'query') continue;
       const result = machine.apply(operation.command);
-      const frame = 64; // resultOverheadBytes
+      const overheadBytes = 64; // resultOverheadBytes
       const bytes = Buffer.byteLength(stringifyJson(result));
-      assert.ok(kit.sizeOfResult(result) + frame >= bytes, stringifyJson(result));
+      assert.ok(kit.sizeOfResult(result) + overheadBytes >= bytes, stringifyJson(result));
     }
   });
 
@@ -55,10 +58,10 @@ for (const drawn of machineFixtures) {
         }
         copy.restore(kit.snapshots.decode(kit.snapshots.encode(machine.snapshot())));
       }
-      const answers = [machine, copy].map((each) =>
+      const results = [machine, copy].map((each) =>
         operation.kind === 'query' ? each.query(operation.query) : each.apply(operation.command),
       );
-      assert.deepEqual(answers[1], answers[0]);
+      assert.deepEqual(results[1], results[0]);
     }
     const bytes = [machine, copy].map((each) => kit.snapshots.encode(each.snapshot()));
     assert.deepEqual(bytes[1], bytes[0], 'both machines encode identical snapshots');
@@ -81,7 +84,7 @@ for (const drawn of machineFixtures) {
   });
 
   test(`${name}: invalid commands, results and snapshots throw a TypeError`, () => {
-    const nonsense = [
+    const invalidValues = [
       null,
       1,
       'x',
@@ -91,14 +94,14 @@ for (const drawn of machineFixtures) {
       [1],
       { kind: 'send', key: 1 },
     ];
-    for (const value of nonsense) {
+    for (const value of invalidValues) {
       if (name === 'unique ids' && value === 1) continue; // 1 is a valid result
       assert.throws(() => kit.parseCommand(value), TypeError, stringifyJson(value));
       assert.throws(() => kit.parseResult(value), TypeError, stringifyJson(value));
     }
     // Any JSON value is a valid set element.
-    const spoilt = name === 'set' ? 'x' : '{"x":1}';
-    assert.throws(() => kit.snapshots.decode(Buffer.from(spoilt)), Error);
+    const invalidSnapshot = name === 'set' ? 'x' : '{"x":1}';
+    assert.throws(() => kit.snapshots.decode(Buffer.from(invalidSnapshot)), Error);
   });
 }
 
@@ -129,7 +132,7 @@ test('a snapshot with many items is encoded in small chunks', () => {
     const kit = machineFixtures.find((each) => each.name === name)?.kit;
     assert.ok(kit !== undefined);
     const machine = kit.create();
-    for (let count = 0; count < 10_000; count++) machine.apply(numbered(name, count));
+    for (let count = 0; count < 10_000; count++) machine.apply(nthCommand(name, count));
     const parts = [...(kit.snapshots.encodeParts?.(machine.snapshot()) ?? [])];
     assert.ok(parts.length >= 3, `${name}: ${parts.length}`);
     const whole = kit.snapshots.encode(machine.snapshot());
@@ -167,7 +170,7 @@ test('state machines preserve numbers beyond double precision through serializat
   }
 });
 
-function numbered(name: string, count: number): unknown {
+function nthCommand(name: string, count: number): unknown {
   switch (name) {
     case 'key-value':
       return { kind: 'write', key: count, value: 1 };

@@ -84,14 +84,14 @@ test('a LogsMachine poll is limited in size, but returns at least one message', 
 test('a LogsMachine poll takes time proportional to keys plus messages, not keys times messages', async () => {
   const machine = new LogsMachine();
   for (let count = 0; count < maxPolledMessages; count++) send(machine, 'a', count);
-  const ended = Array.from({ length: 200_000 }, (_, count): KeyOffset => [`ended ${count}`, 0]);
-  const works = await relativeCpuCost(() => {
-    const result = machine.query({ kind: 'poll', from: [...ended, ['a', 0]] });
+  const emptyKeys = Array.from({ length: 200_000 }, (_, count): KeyOffset => [`ended ${count}`, 0]);
+  const cost = await relativeCpuCost(() => {
+    const result = machine.query({ kind: 'poll', from: [...emptyKeys, ['a', 0]] });
     assert.ok(result.kind === 'messages');
     assert.equal(result.polled[0]?.messages.length, maxPolledMessages);
   });
   // Scanning all logs for each message would cost about 80 times the reference workload.
-  assert.ok(works < 20, `${works} times the reference workload`);
+  assert.ok(cost < 20, `${cost} times the reference workload`);
 });
 
 test('a LogsMachine snapshot is unaffected by later sends, and a restored machine is independent', () => {

@@ -22,25 +22,25 @@ export type AnyKit = MachineKit<unknown, unknown, unknown, unknown>;
 export interface MachineFixture {
   readonly name: string;
   readonly kit: AnyKit;
-  draw(random: Random): Operation<unknown, unknown>;
+  randomOperation(random: Random): Operation<unknown, unknown>;
 }
 
 function fixture<C, Q, R, S, M extends StateMachine<C, Q, R, S>>(
   name: string,
   kit: MachineKit<C, Q, R, S, M>,
-  draw: (random: Random) => Operation<C, Q>,
+  randomOperation: (random: Random) => Operation<C, Q>,
 ): MachineFixture {
-  return { name, kit, draw };
+  return { name, kit, randomOperation };
 }
 
 const randomInteger = (random: Random, below: number): number => Math.floor(random() * below);
 
 /** Edge-case JSON values. Numbers beyond double precision are excluded, because the simulator cannot clone them. */
-const oddValues = ['null', '"é\\n\\u2028"', '[]', '{"__proto__":1}', '1.5', '-7', '"1"'];
+const edgeCaseValues = ['null', '"é\\n\\u2028"', '[]', '{"__proto__":1}', '1.5', '-7', '"1"'];
 
 function value(random: Random): Json {
   if (random() < 0.7) return randomInteger(random, 100);
-  return parseJson(oddValues[randomInteger(random, oddValues.length)] ?? 'null');
+  return parseJson(edgeCaseValues[randomInteger(random, edgeCaseValues.length)] ?? 'null');
 }
 
 const key = (random: Random): string => ['a', 'b', '__proto__'][randomInteger(random, 3)] ?? '';

@@ -30,7 +30,7 @@ const results = {
   decode: (data: Uint8Array): number => Number(new TextDecoder().decode(data)),
 };
 
-class Sums extends SessionMachine<number, 'sum', number> {
+class SumSessions extends SessionMachine<number, 'sum', number> {
   readonly sum: CountingSum;
 
   constructor(limits: Partial<SessionLimits> = {}, sum: CountingSum = new CountingSum()) {
@@ -38,8 +38,8 @@ class Sums extends SessionMachine<number, 'sum', number> {
     this.sum = sum;
   }
 
-  open(node: string, life = 1): number {
-    const result = this.apply({ kind: 'openSession', owner: { node, life } });
+  open(node: string, incarnation = 1): number {
+    const result = this.apply({ kind: 'openSession', owner: { node, life: incarnation } });
     assert.ok(result.kind === 'opened');
     return result.session;
   }
@@ -54,7 +54,7 @@ const forgotten = { kind: 'forgotten' } as const;
 const expired = { kind: 'sessionExpired' } as const;
 
 test('a duplicate session command takes effect once and returns the first result', () => {
-  const machine = new Sums();
+  const machine = new SumSessions();
   const session = machine.open('n1');
   assert.deepEqual(machine.add(session, 1, 1, 5), applied(5));
   assert.deepEqual(machine.add(session, 2, 1, 7), applied(12));
@@ -64,7 +64,7 @@ test('a duplicate session command takes effect once and returns the first result
 });
 
 test('a session accepts commands in any sequence order', () => {
-  const machine = new Sums();
+  const machine = new SumSessions();
   const session = machine.open('n1');
   assert.deepEqual(machine.add(session, 3), applied(1));
   assert.deepEqual(machine.add(session, 1), applied(2));
@@ -73,14 +73,14 @@ test('a session accepts commands in any sequence order', () => {
 });
 
 test('equal sequence numbers in different sessions are distinct commands, even from one node', () => {
-  const machine = new Sums();
+  const machine = new SumSessions();
   const [first, other, second] = [machine.open('n1'), machine.open('n2'), machine.open('n1', 2)];
   for (const session of [first, other, second]) machine.add(session, 1);
   assert.equal(machine.sum.total, 3);
 });
 
 test('a cached result is dropped only when the session owner no longer waits for it', () => {
-  const machine = new Sums();
+  const machine = new SumSessions();
   const session = machine.open('n1');
   for (const sequence of [1, 2, 3]) machine.add(session, sequence);
   machine.add(session, 4, 3);
@@ -95,7 +95,7 @@ test('a cached result is dropped only when the session owner no longer waits for
 });
 
 test('a session rejects an unused sequence number that is below its low-water mark (firstOpen)', () => {
-  const machine = new Sums();
+  const machine = new SumSessions();
   const session = machine.open('n1');
   machine.add(session, 5, 5);
   assert.deepEqual(machine.add(session, 4, 1), forgotten);
@@ -104,7 +104,7 @@ test('a session rejects an unused sequence number that is below its low-water ma
 });
 
 test('a command in an unknown or evicted session returns sessionExpired', () => {
-  const machine = new Sums();
+  const machine = new SumSessions();
   assert.deepEqual(machine.add(1, 1), expired);
   assert.equal(machine.open('n1'), 1);
   assert.deepEqual(machine.add(2, 1), expired);
@@ -112,7 +112,7 @@ test('a command in an unknown or evicted session returns sessionExpired', () => 
 });
 
 test('each node keeps two sessions, so a delayed openSession does not evict the active one', () => {
-  const machine = new Sums();
+  const machine = new SumSessions();
   const [first, used] = [machine.open('n1', 1), machine.open('n1', 2)];
   machine.add(used, 1);
   const late = machine.open('n1', 1);
@@ -126,7 +126,7 @@ test('each node keeps two sessions, so a delayed openSession does not evict the 
 });
 
 test('exceeding maxSessions evicts the least recently used session', () => {
-  const machine = new Sums({ maxSessions: 3 });
+  const machine = new SumSessions({ maxSessions: 3 });
   const [a, b, c] = ['n1', 'n2', 'n3'].map((node) => machine.open(node));
   assert.ok(a !== undefined && b !== undefined && c !== undefined);
   machine.add(a, 1);
@@ -142,7 +142,7 @@ test('exceeding maxSessions evicts the least recently used session', () => {
 });
 
 test('exceeding maxResults drops the oldest results, and their commands are not applied again', () => {
-  const machine = new Sums({ maxResults: 2 });
+  const machine = new SumSessions({ maxResults: 2 });
   const session = machine.open('n1');
   for (const sequence of [1, 2, 3]) machine.add(session, sequence);
   assert.deepEqual(machine.add(session, 1), forgotten);
@@ -153,7 +153,7 @@ test('exceeding maxResults drops the oldest results, and their commands are not 
 
 test('exceeding maxResultBytes drops the oldest results across all sessions', () => {
   // Each result counts as 100 bytes, including the overhead.
-  const machine = new Sums({ maxResultBytes: 300 });
+  const machine = new SumSessions({ maxResultBytes: 300 });
   const [a, b] = [machine.open('n1'), machine.open('n2')];
   machine.add(b, 1);
   machine.add(a, 1);
@@ -169,7 +169,7 @@ test('exceeding maxResultBytes drops the oldest results across all sessions', ()
 });
 
 test("an evicted session's cached results no longer count towards maxResultBytes", () => {
-  const machine = new Sums({ maxResultBytes: 300, maxSessions: 1 });
+  const machine = new SumSessions({ maxResultBytes: 300, maxSessions: 1 });
   const a = machine.open('n1');
   for (const sequence of [1, 2, 3]) machine.add(a, sequence);
   const b = machine.open('n2');
@@ -178,11 +178,11 @@ test("an evicted session's cached results no longer count towards maxResultBytes
 });
 
 test('a snapshot preserves sessions, sequence numbers and cached results', () => {
-  const machine = new Sums();
+  const machine = new SumSessions();
   const [a, b] = [machine.open('n1'), machine.open('\u{FEFF}nü')];
   for (const sequence of [1, 2, 3, 300]) machine.add(a, sequence, Math.min(sequence, 2));
   machine.add(b, 1, 1, 2 ** 40);
-  const copy = new Sums();
+  const copy = new SumSessions();
   copy.open('gone');
   copy.restore(machine.snapshot());
   assert.deepEqual(copy.snapshot(), machine.snapshot());
@@ -194,7 +194,7 @@ test('a snapshot preserves sessions, sequence numbers and cached results', () =>
 });
 
 test('a SessionMachine snapshot is unaffected by later commands', () => {
-  const machine = new Sums();
+  const machine = new SumSessions();
   const session = machine.open('n1');
   machine.add(session, 1);
   const snapshot = machine.snapshot();
@@ -205,36 +205,40 @@ test('a SessionMachine snapshot is unaffected by later commands', () => {
 });
 
 test('SessionMachine rejects a truncated snapshot, and one from a machine without sessions', () => {
-  const machine = new Sums();
+  const machine = new SumSessions();
   machine.add(machine.open('n1'), 1);
   const snapshot = machine.snapshot();
-  const copy = new Sums();
+  const copy = new SumSessions();
   assert.throws(() => copy.restore(new TextEncoder().encode('["k","v"]')), /without sessions/);
   assert.throws(() => copy.restore(new Uint8Array()), /without sessions/);
   assert.throws(() => copy.restore(snapshot.subarray(0, 12)), /is truncated/);
   const tooLong = Uint8Array.from([...snapshot.subarray(0, 9), ...new Array(10).fill(255)]);
   assert.throws(() => copy.restore(tooLong), /too long/);
-  assert.deepEqual(copy.snapshot(), new Sums().snapshot(), 'a failed restore changes nothing');
+  assert.deepEqual(
+    copy.snapshot(),
+    new SumSessions().snapshot(),
+    'a failed restore changes nothing',
+  );
 });
 
 test('the size of a key-value result reflects the value that it contains', () => {
-  const weigh = (result: KeyValueResult): number => sizeOfKeyValueResult(result);
-  assert.equal(weigh({ kind: 'written' }), 0);
-  assert.ok(weigh({ kind: 'mismatch', actual: 'x'.repeat(1000) }) >= 1000);
-  assert.ok(weigh({ kind: 'value', value: ['x'.repeat(1000)] }) >= 1000);
+  const sizeOf = (result: KeyValueResult): number => sizeOfKeyValueResult(result);
+  assert.equal(sizeOf({ kind: 'written' }), 0);
+  assert.ok(sizeOf({ kind: 'mismatch', actual: 'x'.repeat(1000) }) >= 1000);
+  assert.ok(sizeOf({ kind: 'value', value: ['x'.repeat(1000)] }) >= 1000);
 });
 
-interface Kept {
+interface CachedResult {
   readonly session: number;
   readonly sequence: number;
   readonly result: number;
 }
 
 /** A simple, inefficient reference model of sessions. */
-class NaiveSums {
+class ReferenceSessions {
   readonly #limits: SessionLimits;
   #sessions: { id: number; node: string; usedAt: number; floor: number }[] = [];
-  #kept: Kept[] = [];
+  #cachedResults: CachedResult[] = [];
   #opened = 0;
   #now = 0;
   #total = 0;
@@ -247,10 +251,10 @@ class NaiveSums {
     const usedAt = ++this.#now;
     if (command.kind === 'openSession') {
       const { node } = command.owner;
-      const ofNode = this.#sessions.filter((session) => session.node === node);
-      if (ofNode.length === 2) this.#endLeastUsed(ofNode);
+      const nodeSessions = this.#sessions.filter((session) => session.node === node);
+      if (nodeSessions.length === 2) this.#evictLeastRecentlyUsed(nodeSessions);
       else if (this.#sessions.length === this.#limits.maxSessions)
-        this.#endLeastUsed(this.#sessions);
+        this.#evictLeastRecentlyUsed(this.#sessions);
       const id = ++this.#opened;
       this.#sessions.push({ id, node, usedAt, floor: 1 });
       return { kind: 'opened', session: id };
@@ -259,40 +263,41 @@ class NaiveSums {
     if (session === undefined) return expired;
     session.usedAt = usedAt;
     session.floor = Math.max(session.floor, command.firstOpen);
-    const known = this.#keptOf(session.id).find((it) => it.sequence === command.sequence);
-    this.#tidy();
+    const known = this.#cachedResultsOf(session.id).find((it) => it.sequence === command.sequence);
+    this.#dropObsoleteResults();
     if (command.sequence < session.floor) return forgotten;
     if (known !== undefined) return applied(known.result);
     this.#total += command.command;
     const result = this.#total;
-    this.#kept.push({ session: session.id, sequence: command.sequence, result });
-    if (this.#keptOf(session.id).length > this.#limits.maxResults) this.#dropOldest(session.id);
-    while (100 * this.#kept.length > this.#limits.maxResultBytes) {
-      this.#dropOldest(this.#kept[0]?.session ?? 0);
+    this.#cachedResults.push({ session: session.id, sequence: command.sequence, result });
+    if (this.#cachedResultsOf(session.id).length > this.#limits.maxResults)
+      this.#dropOldest(session.id);
+    while (100 * this.#cachedResults.length > this.#limits.maxResultBytes) {
+      this.#dropOldest(this.#cachedResults[0]?.session ?? 0);
     }
     return applied(result);
   }
 
-  #keptOf(session: number): Kept[] {
-    return this.#kept.filter((it) => it.session === session);
+  #cachedResultsOf(session: number): CachedResult[] {
+    return this.#cachedResults.filter((it) => it.session === session);
   }
 
   #dropOldest(id: number): void {
     const session = this.#sessions.find((it) => it.id === id);
-    const [oldest] = this.#keptOf(id);
+    const [oldest] = this.#cachedResultsOf(id);
     assert.ok(session !== undefined && oldest !== undefined);
     session.floor = oldest.sequence + 1;
-    this.#tidy();
+    this.#dropObsoleteResults();
   }
 
-  #endLeastUsed(sessions: readonly { id: number; usedAt: number }[]): void {
+  #evictLeastRecentlyUsed(sessions: readonly { id: number; usedAt: number }[]): void {
     const [least] = sessions.toSorted((a, b) => a.usedAt - b.usedAt);
     this.#sessions = this.#sessions.filter(({ id }) => id !== least?.id);
-    this.#tidy();
+    this.#dropObsoleteResults();
   }
 
-  #tidy(): void {
-    this.#kept = this.#kept.filter(({ session, sequence }) => {
+  #dropObsoleteResults(): void {
+    this.#cachedResults = this.#cachedResults.filter(({ session, sequence }) => {
       const found = this.#sessions.find(({ id }) => id === session);
       return found !== undefined && sequence >= found.floor;
     });
@@ -305,24 +310,24 @@ test('SessionMachine matches a reference model under random commands and snapsho
     const random = createRandom(seed);
     const integer = (max: number): number => nextInteger(random, 0, max);
     const limits = { maxSessions: 3, maxResults: 2 + integer(4), maxResultBytes: 600 };
-    const naive = new NaiveSums(limits);
-    const machine = new Sums(limits);
-    let copy = new Sums(limits, new SteppingSum());
+    const model = new ReferenceSessions(limits);
+    const machine = new SumSessions(limits);
+    let copy = new SumSessions(limits, new SteppingSum());
     let sequence = 1;
     for (let step = 0; step < 120; step++) {
       if (nextFraction(random) < 0.5) sequence++;
-      const about = Math.max(1, sequence - integer(6));
+      const recentSequence = Math.max(1, sequence - integer(6));
       const command: SessionCommand<number> =
         nextFraction(random) < 0.1
           ? { kind: 'openSession', owner: { node: `n${integer(3)}`, life: integer(9) } }
           : {
               kind: 'command',
               session: Math.max(1, machine.sessionCount + integer(8) - 3),
-              sequence: about,
-              firstOpen: Math.max(1, about - integer(5)),
+              sequence: recentSequence,
+              firstOpen: Math.max(1, recentSequence - integer(5)),
               command: 1 + integer(9),
             };
-      const result = naive.apply(command);
+      const result = model.apply(command);
       assert.deepEqual(machine.apply(command), result, `seed ${seed}, step ${step}`);
       const inSteps = await copy.applyInSteps?.(command);
       assert.deepEqual(inSteps, result, `seed ${seed}, step ${step}, restored, in steps`);
@@ -335,7 +340,7 @@ test('SessionMachine matches a reference model under random commands and snapsho
         `seed ${seed}, step ${step}: snapshots are equal`,
       );
       // The restored machine has earlier state, which the restore must replace completely.
-      if (nextFraction(random) < 0.5) copy = new Sums(limits, new SteppingSum());
+      if (nextFraction(random) < 0.5) copy = new SumSessions(limits, new SteppingSum());
       for (let more = integer(12); more > 0; more--) {
         if (nextFraction(random) < 0.3) copy.open(`n${integer(9)}`);
         else copy.add(1 + integer(9), 200 + more, 1, integer(99));

@@ -21,9 +21,9 @@ test('SetMachine keeps the first copy of each element, in insertion order', () =
 test('SetMachine query results and snapshots are unaffected by later additions', () => {
   const machine = new SetMachine();
   machine.apply({ kind: 'add', element: 1 });
-  const [answer, snapshot] = [machine.query({ kind: 'read' }), machine.snapshot()];
+  const [result, snapshot] = [machine.query({ kind: 'read' }), machine.snapshot()];
   machine.apply({ kind: 'add', element: 2 });
-  assert.deepEqual(answer, { kind: 'elements', elements: [1] });
+  assert.deepEqual(result, { kind: 'elements', elements: [1] });
   assert.deepEqual(snapshot, [1]);
 });
 
@@ -40,10 +40,10 @@ test('CounterMachine returns the sum of all deltas', () => {
 });
 
 test('CounterMachine rejects an addition beyond the safe integer range and stays usable', () => {
-  const { MAX_SAFE_INTEGER: most, MIN_SAFE_INTEGER: least } = Number;
+  const { MAX_SAFE_INTEGER: max, MIN_SAFE_INTEGER: min } = Number;
   for (const [limit, one] of [
-    [most, 1],
-    [least, -1],
+    [max, 1],
+    [min, -1],
   ] as const) {
     const machine = new CounterMachine();
     assert.deepEqual(machine.apply({ kind: 'add', delta: limit }), { kind: 'added' });
@@ -63,7 +63,7 @@ test('UniqueIdsMachine never repeats an ID, even after a restore', () => {
 });
 
 test('EchoMachine returns each query unchanged and rejects commands', () => {
-  const question: Json = { a: [null] };
-  assert.equal(new EchoMachine().query(question), question);
+  const query: Json = { a: [null] };
+  assert.equal(new EchoMachine().query(query), query);
   assert.throws(() => echoKit.parseCommand({ kind: 'anything' }), TypeError);
 });

@@ -13,7 +13,7 @@ import type { SessionMachine } from '../../src/machine/sessions.ts';
 /** Stores bytes, and records the calls that it receives. */
 class Journal implements StateMachine<Uint8Array, null, number, Uint8Array> {
   bytes: Uint8Array = new Uint8Array(0);
-  readonly asked: string[] = [];
+  readonly calls: string[] = [];
   apply(bytes: Uint8Array): number {
     this.bytes = Buffer.concat([this.bytes, bytes]);
     return this.bytes.length;
@@ -25,7 +25,7 @@ class Journal implements StateMachine<Uint8Array, null, number, Uint8Array> {
     return this.bytes;
   }
   restore(snapshot: Uint8Array): void {
-    this.asked.push('restore');
+    this.calls.push('restore');
     this.bytes = snapshot;
   }
 }
@@ -37,7 +37,7 @@ class JournalInParts extends Journal {
     for (let at = 0; at < bytes.length; at += 5) yield bytes.subarray(at, at + 5);
   }
   restoreParts(bytes: number): Assembler<Uint8Array, void> {
-    this.asked.push(`restoreParts ${bytes}`);
+    this.calls.push(`restoreParts ${bytes}`);
     const parts: Uint8Array[] = [];
     return {
       add: (part) => void parts.push(part),
@@ -49,7 +49,7 @@ class JournalInParts extends Journal {
 }
 
 const numbers = jsonFormat(Number);
-const inSessions = <Command, Snapshot>(
+const withSessions = <Command, Snapshot>(
   machine: StateMachine<Command, never, unknown, Snapshot>,
   snapshots: typeof bytesFormat | typeof keyValueSnapshotFormat,
 ): SessionMachine<Command, never, number> =>
@@ -79,16 +79,16 @@ const partSizes = [1, 2, 7, 9, 64, 1000, 1_000_000];
 
 test('SessionMachine restores the wrapped machine correctly for any chunk size', () => {
   for (const Machine of [Journal, JournalInParts]) {
-    const machine = inSessions(new Machine(), bytesFormat);
+    const machine = withSessions(new Machine(), bytesFormat);
     write(machine, Buffer.from('a line\n'));
     const snapshot = machine.snapshot();
     assert.deepEqual(Buffer.concat([...machine.snapshotParts()]), Buffer.from(snapshot));
     for (const partBytes of partSizes) {
       const inner = new Machine();
-      const copy = inSessions(inner, bytesFormat);
+      const copy = withSessions(inner, bytesFormat);
       restore(copy, snapshot, partBytes);
       assert.equal(inner.bytes.length, 140);
-      assert.deepEqual(inner.asked, [Machine === Journal ? 'restore' : 'restoreParts 140']);
+      assert.deepEqual(inner.calls, [Machine === Journal ? 'restore' : 'restoreParts 140']);
       assert.deepEqual(copy.snapshot(), snapshot, `in parts of ${partBytes}`);
       assert.equal(copy.sessionCount, 1);
     }
@@ -96,7 +96,7 @@ test('SessionMachine restores the wrapped machine correctly for any chunk size',
 });
 
 test('a chunked snapshot reflects the state at the time it was requested', () => {
-  const machine = inSessions(new JournalInParts(), bytesFormat);
+  const machine = withSessions(new JournalInParts(), bytesFormat);
   write(machine, Buffer.from('before '));
   const snapshot = Buffer.from(machine.snapshot());
   const parts = machine.snapshotParts();
@@ -121,7 +121,7 @@ test('linesFormat decodes chunks split anywhere, even inside a UTF-8 character',
 
 test('a chunked restore rejects invalid data, as a whole restore does', () => {
   const machine = (): SessionMachine<Uint8Array, never, number> =>
-    inSessions(new JournalInParts(), bytesFormat);
+    withSessions(new JournalInParts(), bytesFormat);
   const used = machine();
   write(used, Buffer.from('x'));
   const cut = used.snapshot().subarray(0, 40);

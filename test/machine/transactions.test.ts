@@ -52,8 +52,8 @@ test('an aborted transaction discards all of its writes', () => {
   const machine = new TransactionsMachine();
   machine.apply([append('list', 1), write('value', 5)]);
   const aborted: TransactionResult = { kind: 'aborted', reason: 'notAList' };
-  const spoilt = [append('list', 2), write('new', 1), append('value', 6)];
-  assert.deepEqual(machine.apply(spoilt), aborted);
+  const invalidTransaction = [append('list', 2), write('new', 1), append('value', 6)];
+  assert.deepEqual(machine.apply(invalidTransaction), aborted);
   const all = [read('list'), read('new'), read('value')];
   assert.deepEqual(machine.query(all), committed([1], null, 5));
   machine.apply([append('list', 3)]);

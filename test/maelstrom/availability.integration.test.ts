@@ -6,36 +6,36 @@ import { randomPartition } from '../../src/lab/model/faults/partitions.ts';
 import type { Grudge } from '../../src/lab/model/network/maelstrom-network.ts';
 import { createRandom } from '../../src/raft/index.ts';
 import { deepUnless } from '../support/tiers.ts';
-import { type Answer, VirtualCluster } from './virtual-cluster.ts';
+import { type TimedReply, VirtualCluster } from './virtual-cluster.ts';
 
 /** For `ms`, writes at every node every 20 ms and reads in between. Waits for all replies. */
-async function runLoad(cluster: VirtualCluster, ms: number): Promise<readonly Answer[]> {
-  const open: Promise<Answer>[] = [];
-  await sendLoad(cluster, ms, open);
+async function runLoad(cluster: VirtualCluster, ms: number): Promise<readonly TimedReply[]> {
+  const pending: Promise<TimedReply>[] = [];
+  await sendLoad(cluster, ms, pending);
   await cluster.clock.advance(1000);
-  return await Promise.all(open);
+  return await Promise.all(pending);
 }
 
 /** Like `runLoad`, without waiting for the replies. */
 async function sendLoad(
   cluster: VirtualCluster,
   ms: number,
-  open: Promise<Answer>[],
+  pending: Promise<TimedReply>[],
 ): Promise<void> {
   for (let elapsed = 0; elapsed < ms; elapsed += 20) {
     for (const [key, name] of cluster.names.entries()) {
-      open.push(cluster.write(name, key, elapsed), cluster.read(name, 100));
+      pending.push(cluster.write(name, key, elapsed), cluster.read(name, 100));
     }
     await cluster.clock.advance(20);
   }
 }
 
-function isServed({ body }: Answer): boolean {
+function isServed({ body }: TimedReply): boolean {
   // Key 100 is never written, so "key does not exist" counts as a successful read.
   return body !== null && (body.type.endsWith('_ok') || body['code'] === 20);
 }
 
-function longestMs(answers: readonly Answer[]): number {
+function maxLatencyMs(answers: readonly TimedReply[]): number {
   return Math.max(...answers.map(({ tookMs }) => tookMs));
 }
 
@@ -49,7 +49,10 @@ for (const size of [3, 5]) {
       cluster.partition(randomPartition('majorities-ring', cluster.names, createRandom(3)));
       const answers = await runLoad(cluster, 3000);
       assert.ok(answers.every(isServed));
-      assert.ok(longestMs(answers) < 250, `the slowest request took ${longestMs(answers)} ms`);
+      assert.ok(
+        maxLatencyMs(answers) < 250,
+        `the slowest request took ${maxLatencyMs(answers)} ms`,
+      );
       assert.deepEqual(cluster.terms, terms);
     },
   );
@@ -60,15 +63,15 @@ test('one-way ring partitions that change every second delay clients only briefl
   await runLoad(cluster, 500);
   const { terms } = cluster;
   const random = createRandom(8);
-  const open: Promise<Answer>[] = [];
+  const pending: Promise<TimedReply>[] = [];
   for (let turn = 0; turn < 10; turn++) {
     cluster.partition(randomPartition('majorities-ring', cluster.names, random));
-    await sendLoad(cluster, 1000, open);
+    await sendLoad(cluster, 1000, pending);
   }
   await cluster.clock.advance(1000);
-  const answers = await Promise.all(open);
+  const answers = await Promise.all(pending);
   assert.ok(answers.every(isServed));
-  assert.ok(longestMs(answers) < 120, `the slowest request took ${longestMs(answers)} ms`);
+  assert.ok(maxLatencyMs(answers) < 120, `the slowest request took ${maxLatencyMs(answers)} ms`);
   assert.deepEqual(cluster.terms, terms);
 });
 
@@ -100,7 +103,7 @@ test('an isolated node waits until near the deadline and then returns a definite
   const cluster = await VirtualCluster.start(3);
   await runLoad(cluster, 200);
   const [follower = ''] = cluster.followers;
-  cluster.cutOff(follower);
+  cluster.isolate(follower);
   await cluster.clock.advance(600);
   const write = cluster.write(follower, 1, 1);
   const read = cluster.read(follower, 1);
@@ -115,7 +118,7 @@ test('a request that arrives just before a partition heals is served afterwards'
   const cluster = await VirtualCluster.start(3);
   await runLoad(cluster, 200);
   for (const node of [cluster.followers[0] ?? '', cluster.leader]) {
-    cluster.cutOff(node);
+    cluster.isolate(node);
     await cluster.clock.advance(1500);
     const write = cluster.write(node, 1, 1);
     const read = cluster.read(node, 1);
@@ -130,7 +133,7 @@ test('a leader that has lost its quorum appends no new entries', async () => {
   const cluster = await VirtualCluster.start(3);
   await runLoad(cluster, 200);
   const { leader } = cluster;
-  cluster.cutOff(leader);
+  cluster.isolate(leader);
   const first = cluster.write(leader, 1, 1);
   await cluster.clock.advance(100);
   assert.equal(
@@ -147,16 +150,16 @@ test('a leader that has lost its quorum appends no new entries', async () => {
 test('at 1,000 operations per second, batching needs less than one message per operation', async () => {
   const cluster = await VirtualCluster.start(3);
   const before = cluster.messages;
-  const open: Promise<Answer>[] = [];
+  const pending: Promise<TimedReply>[] = [];
   for (let count = 0; count < 2000; count++) {
     const name = cluster.names[count % 3] ?? '';
-    open.push(count % 2 === 0 ? cluster.write(name, 1, count) : cluster.read(name, 2));
+    pending.push(count % 2 === 0 ? cluster.write(name, 1, count) : cluster.read(name, 2));
     await cluster.clock.advance(1);
   }
   await cluster.clock.advance(100);
-  const answers = await Promise.all(open);
+  const answers = await Promise.all(pending);
   assert.ok(answers.every(isServed));
   const perOperation = (cluster.messages - before) / answers.length;
   assert.ok(perOperation < 1, `${perOperation} messages per operation`);
-  assert.ok(longestMs(answers) < 60, `the slowest request took ${longestMs(answers)} ms`);
+  assert.ok(maxLatencyMs(answers) < 60, `the slowest request took ${maxLatencyMs(answers)} ms`);
 });

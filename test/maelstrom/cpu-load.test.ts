@@ -11,17 +11,17 @@ test('the CPU load is averaged over the last half second', async () => {
   const clock = new VirtualClock();
   const times = { idle: 5000, total: 90_000 };
   const load = measureCpuLoad(clock, () => ({ ...times }));
-  const pass = async (ms: number, idle: number): Promise<void> => {
+  const advance = async (ms: number, idle: number): Promise<void> => {
     times.idle += idle;
     times.total += 2 * ms;
     await clock.advance(ms);
   };
   assert.equal(load(), 0);
-  await pass(500, 250);
+  await advance(500, 250);
   assert.equal(load(), 0.75);
-  await pass(400, 800);
+  await advance(400, 800);
   assert.equal(load(), 0.75, 'the previous sample is reused within half a second');
-  await pass(100, 200);
+  await advance(100, 200);
   assert.equal(load(), 0);
 });
 
@@ -34,8 +34,8 @@ test('the CPU load is 0 if CPU times are unavailable', async () => {
 
 test('the CPU load includes all CPUs and all non-idle modes', async (t) => {
   const none = { user: 0, nice: 0, sys: 0, irq: 0, idle: 0 };
-  let processors = [none, none];
-  t.mock.method(os, 'cpus', () => processors.map((times) => ({ times })));
+  let cpus = [none, none];
+  t.mock.method(os, 'cpus', () => cpus.map((times) => ({ times })));
   syncBuiltinESMExports();
   t.after(() => {
     t.mock.restoreAll();
@@ -43,7 +43,7 @@ test('the CPU load includes all CPUs and all non-idle modes', async (t) => {
   });
   const clock = new VirtualClock();
   const load = measureCpuLoad(clock);
-  processors = [
+  cpus = [
     { user: 400, nice: 200, sys: 100, irq: 50, idle: 250 },
     { ...none, idle: 1000 },
   ];

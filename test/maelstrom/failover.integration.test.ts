@@ -25,7 +25,7 @@ async function failoverMs(latency: Latency, seed: number): Promise<number> {
   await cluster.clock.advance(1000 + 30 * latency.meanMs + 17 * seed);
   const { leader } = cluster;
   const others = cluster.names.filter((name) => name !== leader);
-  cluster.cutOff(leader);
+  cluster.isolate(leader);
   const startMs = cluster.clock.now();
   let endMs: number | null = null;
   for (let count = 0; endMs === null && count < 1000; count++) {
@@ -42,9 +42,9 @@ async function failoverMs(latency: Latency, seed: number): Promise<number> {
 for (const [at, latency] of networks.entries()) {
   const { meanMs, distribution } = latency;
   const name = `${meanMs} ms, ${distribution}`;
-  const isUsual = at === 0 || at === 3;
+  const runsByDefault = at === 0 || at === 3;
 
-  deepUnless(isUsual)(
+  deepUnless(runsByDefault)(
     `latency ${name}: writes resume within 300 ms or eight round trips of losing the leader`,
     async () => {
       const times: number[] = [];
@@ -57,16 +57,19 @@ for (const [at, latency] of networks.entries()) {
     },
   );
 
-  deepUnless(isUsual)(`latency ${name}: no spurious election occurs in ten minutes`, async () => {
-    const cluster = await VirtualCluster.start(3, latency);
-    await cluster.clock.advance(5000);
-    const { terms } = cluster;
-    for (let minute = 0; minute < 10; minute++) {
-      await cluster.clock.advance(60_000);
-      await Promise.all([cluster.write('n0', 1, minute), cluster.clock.advance(2000)]);
-    }
-    assert.deepEqual(cluster.terms, terms);
-  });
+  deepUnless(runsByDefault)(
+    `latency ${name}: no spurious election occurs in ten minutes`,
+    async () => {
+      const cluster = await VirtualCluster.start(3, latency);
+      await cluster.clock.advance(5000);
+      const { terms } = cluster;
+      for (let minute = 0; minute < 10; minute++) {
+        await cluster.clock.advance(60_000);
+        await Promise.all([cluster.write('n0', 1, minute), cluster.clock.advance(2000)]);
+      }
+      assert.deepEqual(cluster.terms, terms);
+    },
+  );
 }
 
 test('a lightly loaded cluster sends fewer than five messages per operation', async () => {

@@ -33,7 +33,7 @@ function repliesIn(output: string): Reply[] {
   return output
     .split('\n')
     .slice(0, -1)
-    .map((said) => JSON.parse(said).body);
+    .map((outputLine) => JSON.parse(outputLine).body);
 }
 
 /** Requests of many lengths, up to several read buffers, including some that are not ASCII. */
@@ -48,8 +48,8 @@ test('a node reads all lines from a pipe, even those that span read buffers', as
   const { lines, echoes } = requests();
   const child = spawn(process.execPath, command, { stdio: ['pipe', 'pipe', 'inherit'] });
   const ended = once(child, 'close');
-  const said = createInterface(child.stdout)[Symbol.asyncIterator]();
-  const next = async (): Promise<Reply> => JSON.parse((await said.next()).value).body;
+  const outputLines = createInterface(child.stdout)[Symbol.asyncIterator]();
+  const next = async (): Promise<Reply> => JSON.parse((await outputLines.next()).value).body;
   child.stdin.write(init);
   assert.equal((await next()).type, 'init_ok');
   child.stdin.write(lines);
@@ -64,8 +64,8 @@ test('a node reads all lines from a pipe, even those that span read buffers', as
 test('a slow stdout reader still gets every reply after stdin has ended', async () => {
   const child = spawn(process.execPath, command, { stdio: ['pipe', 'pipe', 'inherit'] });
   const echo = 'x'.repeat(1_000_000);
-  const asked = [1, 2, 3].map((at) => line({ type: 'echo', msg_id: 10 + at, echo }));
-  child.stdin.end(`${init}${asked.join('')}`);
+  const requestLines = [1, 2, 3].map((at) => line({ type: 'echo', msg_id: 10 + at, echo }));
+  child.stdin.end(`${init}${requestLines.join('')}`);
   // After this delay, the stdout pipe is full and the node is idle.
   await once(child.stdout, 'readable');
   await setTimeout(100);
@@ -91,9 +91,9 @@ test('a node reads stdin from a shell pipe, a file or an empty input', () => {
       expected,
     );
     const fd = openSync(file, 'r');
-    const filed = spawnSync(process.execPath, command, { stdio: [fd, 'pipe', 'inherit'] });
+    const fromFile = spawnSync(process.execPath, command, { stdio: [fd, 'pipe', 'inherit'] });
     assert.deepEqual(
-      repliesIn(String(filed.stdout)).map(({ type }) => type),
+      repliesIn(String(fromFile.stdout)).map(({ type }) => type),
       expected,
     );
     const none = spawnSync(process.execPath, command, { stdio: ['ignore', 'pipe', 'inherit'] });

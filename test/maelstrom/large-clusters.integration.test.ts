@@ -25,7 +25,10 @@ async function sentIn(cluster: VirtualCluster, ms: number): Promise<VirtualClust
 }
 
 /** Runs one client per node that alternates broadcasts and reads, like Maelstrom's. Returns the request counts. */
-async function serve(cluster: VirtualCluster, ms: number): Promise<{ ok: number; all: number }> {
+async function runClients(
+  cluster: VirtualCluster,
+  ms: number,
+): Promise<{ ok: number; all: number }> {
   const endMs = cluster.clock.now() + ms;
   const counts = { ok: 0, all: 0 };
   const clients = cluster.names.map(async (name, position) => {
@@ -49,7 +52,7 @@ async function serve(cluster: VirtualCluster, ms: number): Promise<{ ok: number;
 
 test('25 nodes on a slow network answer every request with fewer than 20 messages per operation', async () => {
   const cluster = await start(25, 100);
-  const { ok, all } = await serve(cluster, 10_000);
+  const { ok, all } = await runClients(cluster, 10_000);
   await cluster.clock.advance(5000);
   assert.equal(ok, all);
   assert.ok(all > 400, `${all} operations`);
@@ -92,7 +95,7 @@ test('an isolated follower causes less than one extra message per second per nod
   const cluster = await start(25, 100);
   await cluster.clock.advance(5000);
   const healthy = (await sentIn(cluster, 10_000)).length;
-  cluster.cutOff(cluster.followers[0] ?? '');
+  cluster.isolate(cluster.followers[0] ?? '');
   const more = (await sentIn(cluster, 10_000)).length - healthy;
   assert.ok(more < 10 * 25, `${more} more messages`);
 });
@@ -102,18 +105,18 @@ test('a failover among 25 nodes costs a few campaigns, not one for each node', a
     const cluster = await start(25, 100, seed);
     await cluster.clock.advance(3000);
     const { leader } = cluster;
-    cluster.cutOff(leader);
-    const asked = (await sentIn(cluster, 2500)).filter(({ type }) => type === 'preVoteRequest');
-    assert.ok(asked.length <= 8 * 24, `${asked.length} requests`);
+    cluster.isolate(leader);
+    const preVotes = (await sentIn(cluster, 2500)).filter(({ type }) => type === 'preVoteRequest');
+    assert.ok(preVotes.length <= 8 * 24, `${preVotes.length} requests`);
     const other = cluster.names.find((name) => name !== leader) ?? '';
-    assert.equal((await cluster.answer(other, { type: 'read' })).type, 'read_ok');
+    assert.equal((await cluster.askAndWait(other, { type: 'read' })).type, 'read_ok');
   }
 });
 
 test('25 nodes in a majorities-ring partition serve all clients', async () => {
   const cluster = await start(25, 20);
   cluster.partition(randomPartition('majorities-ring', cluster.names, createRandom(3)));
-  const { ok, all } = await serve(cluster, 5000);
+  const { ok, all } = await runClients(cluster, 5000);
   assert.equal(ok, all);
 });
 
@@ -121,10 +124,10 @@ for (const size of [5, 25]) {
   test(`${size} nodes serve all clients again within seconds of an overload`, async () => {
     const cluster = await start(size, 1);
     cluster.limit(4 * size);
-    await serve(cluster, 10_000);
+    await runClients(cluster, 10_000);
     cluster.limit(3000);
     await cluster.clock.advance(5000);
-    const { ok, all } = await serve(cluster, 1000);
+    const { ok, all } = await runClients(cluster, 1000);
     assert.equal(ok, all);
     assert.ok(all > 3 * size, `${all} operations`);
   });
@@ -136,10 +139,10 @@ for (const [size, capacity] of [
 ] as const) {
   test(`${size} nodes keep serving on a network limited to ${capacity} messages per second`, async () => {
     const cluster = await start(size, 0.5);
-    await serve(cluster, 1000);
+    await runClients(cluster, 1000);
     cluster.limit(capacity);
-    await serve(cluster, 15_000);
-    const { ok, all } = await serve(cluster, 5000);
+    await runClients(cluster, 15_000);
+    const { ok, all } = await runClients(cluster, 5000);
     assert.equal(ok, all);
     assert.ok(all > 75, `${all} operations`);
   });

@@ -12,11 +12,11 @@ import { MemoryStore } from '../../src/persistence/memory.ts';
 import type { Clock } from '../../src/replica/index.ts';
 import { workloadNamed } from './workloads/workload-cluster.ts';
 
-interface Stalling {
+interface PausableNode {
   ask(msgId: number, body: object, id?: number): void;
   wait(ms: number): Promise<void>;
-  standStill(ms: number): void;
-  answerTo(msgId: number): Body | undefined;
+  pause(ms: number): void;
+  replyTo(msgId: number): Body | undefined;
 }
 
 /** Starts a node whose `init` message has the ID 100, so that lower IDs count as sent before `init`. */
@@ -24,11 +24,11 @@ async function start(
   workload: string,
   nodeIds: readonly string[],
   options: Pick<LinKvOptions, 'requestTimeoutMs' | 'isUnderMaelstrom' | 'warmUp'>,
-): Promise<Stalling> {
+): Promise<PausableNode> {
   const virtual = new VirtualClock();
-  let lostMs = 0;
+  let pausedMs = 0;
   const clock: Clock = {
-    now: () => virtual.now() + lostMs,
+    now: () => virtual.now() + pausedMs,
     after: (ms, action) => virtual.after(ms, action),
     every: (ms, action) => virtual.every(ms, action),
     defer: (action) => virtual.defer(action),
@@ -45,35 +45,35 @@ async function start(
   return {
     ask,
     wait: (ms) => virtual.advance(ms),
-    standStill: (ms) => {
-      lostMs += ms;
+    pause: (ms) => {
+      pausedMs += ms;
     },
-    answerTo: (msgId) => sent.find(({ body }) => body.in_reply_to === msgId)?.body,
+    replyTo: (msgId) => sent.find(({ body }) => body.in_reply_to === msgId)?.body,
   };
 }
 
 /** Sends a read to a node that has no quorum, pauses the node, and returns its reply, if any. */
-async function answerAfter(
+async function errorCodeAfterPause(
   workload: string,
-  standstillMs: number,
+  pauseMs: number,
   requestTimeoutMs?: number,
 ): Promise<unknown> {
   const options = requestTimeoutMs === undefined ? {} : { requestTimeoutMs };
   const node = await start(workload, ['n0', 'n1', 'n2'], options);
   node.ask(2, { key: 1 });
   await node.wait(100);
-  node.standStill(standstillMs);
+  node.pause(pauseMs);
   await node.wait(100);
-  return node.answerTo(2)?.['code'];
+  return node.replyTo(2)?.['code'];
 }
 
 test('a reply is dropped if it would arrive after the client has timed out', async () => {
-  assert.equal(await answerAfter('g-set', 1000), undefined, 'the node is still retrying');
-  assert.equal(await answerAfter('g-set', 4600), 11);
-  assert.equal(await answerAfter('g-set', 6000), undefined);
-  assert.equal(await answerAfter('lin-kv', 6000), 11, 'lin-kv replies however late it is');
+  assert.equal(await errorCodeAfterPause('g-set', 1000), undefined, 'the node is still retrying');
+  assert.equal(await errorCodeAfterPause('g-set', 4600), 11);
+  assert.equal(await errorCodeAfterPause('g-set', 6000), undefined);
+  assert.equal(await errorCodeAfterPause('lin-kv', 6000), 11, 'lin-kv replies however late it is');
   assert.equal(
-    await answerAfter('g-set', 9100, 9000),
+    await errorCodeAfterPause('g-set', 9100, 9000),
     11,
     'a longer request timeout extends the cutoff',
   );
@@ -94,13 +94,13 @@ test('a request that waited during a long pause is not answered, but later ones 
   ] as const) {
     const node = await start(workload, ['n0'], { isUnderMaelstrom });
     const request = { type: workload === 'g-set' ? 'read' : 'generate' };
-    node.standStill(pauseMs);
+    node.pause(pauseMs);
     node.ask(2, request);
     await node.wait(600);
     node.ask(3, request);
     await node.wait(600);
-    assert.equal(node.answerTo(2) !== undefined, isAnswered, `${workload}, ${pauseMs} ms`);
-    assert.equal(node.answerTo(3)?.type, `${request.type}_ok`);
+    assert.equal(node.replyTo(2) !== undefined, isAnswered, `${workload}, ${pauseMs} ms`);
+    assert.equal(node.replyTo(3)?.type, `${request.type}_ok`);
   }
 });
 
@@ -110,8 +110,8 @@ test('a request that Maelstrom queued while the node was down is not answered', 
     node.ask(2, {}, 99);
     node.ask(3, {}, 101);
     await node.wait(600);
-    assert.equal(node.answerTo(2)?.type, isUnderMaelstrom ? undefined : 'read_ok');
-    assert.equal(node.answerTo(3)?.type, 'read_ok');
+    assert.equal(node.replyTo(2)?.type, isUnderMaelstrom ? undefined : 'read_ok');
+    assert.equal(node.replyTo(3)?.type, 'read_ok');
   }
 });
 
@@ -122,8 +122,8 @@ test('the option warmUp delays the reply to init until it resolves', async () =>
       finish = resolve;
     });
   const node = await start('g-set', ['n0'], { warmUp });
-  assert.equal(node.answerTo(1), undefined);
+  assert.equal(node.replyTo(1), undefined);
   finish();
   await node.wait(100);
-  assert.equal(node.answerTo(1)?.type, 'init_ok');
+  assert.equal(node.replyTo(1)?.type, 'init_ok');
 });

@@ -40,8 +40,8 @@ test('a node finds Maelstrom among its ancestor processes, however Maelstrom was
 });
 
 test('a node finds raftwright test among its ancestor processes, even if Java started it', () => {
-  const bench = 'node bin/raftwright test --bin wrap.py';
-  const found = launcherAmong(['python3 wrap.py', bench, 'java -jar ide.jar maelstrom']);
+  const harness = 'node bin/raftwright test --bin wrap.py';
+  const found = launcherAmong(['python3 wrap.py', harness, 'java -jar ide.jar maelstrom']);
   assert.deepEqual(found, { pid: 99, kind: 'bench' });
 });
 

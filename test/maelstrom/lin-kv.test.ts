@@ -9,7 +9,7 @@ import { parsePackets } from '../../src/maelstrom/transport/peer-packets.ts';
 import { MemoryStore } from '../../src/persistence/memory.ts';
 import { type Clock, realClock } from '../../src/replica/index.ts';
 import { hangMs } from '../support/process.ts';
-import { quiet, StreamedNode } from './streams.ts';
+import { flushEvents, StreamedNode } from './streams.ts';
 
 const malformed: string[] = [];
 
@@ -101,8 +101,8 @@ test('lin-kv accepts any JSON as keys and values, and returns it unchanged', asy
     node.write(request('read', id + 1, ''));
     await node.next();
     const line = node.writes.join('').trimEnd().split('\n').at(-1);
-    const isThere = [',', '}'].some((end) => line?.includes(`"value":${value}${end}`));
-    assert.ok(isThere, value.slice(0, 50));
+    const isEchoed = [',', '}'].some((end) => line?.includes(`"value":${value}${end}`));
+    assert.ok(isEchoed, value.slice(0, 50));
   }
 });
 
@@ -170,15 +170,15 @@ test('peer messages with impossible contents are dropped and counted; the node k
     [append, 'n1'],
   ];
   for (const [body, from] of bad) node.send(body, from);
-  await quiet();
+  await flushEvents();
   assert.equal(malformed.length, bad.length);
-  const asked = await node.ask(append);
-  assert.equal(asked['code'], 12, 'a peer message with a msg_id gets an error reply');
+  const reply = await node.ask(append);
+  assert.equal(reply['code'], 12, 'a peer message with a msg_id gets an error reply');
   assert.equal((await node.ask({ type: 'write', key: 1, value: 1 })).type, 'write_ok');
 
   const cluster = await startWithoutPeers(withoutTicks);
   malformed.length = 0;
-  const nonsense: object[] = [
+  const invalidBodies: object[] = [
     { ...append, prevIndex: -1 },
     { ...append, term: undefined },
     { ...append, entries: [{ kind: 'command', index: 1, term: 9, bytes: 1, command: 'what?' }] },
@@ -195,14 +195,14 @@ test('peer messages with impossible contents are dropped and counted; the node k
       outcome: { kind: 'done', index: 1, result: { kind: 'written' } },
     },
   ];
-  for (const body of nonsense) cluster.send(body, 'n2');
-  await quiet();
-  assert.equal(malformed.length, nonsense.length);
+  for (const body of invalidBodies) cluster.send(body, 'n2');
+  await flushEvents();
+  assert.equal(malformed.length, invalidBodies.length);
   cluster.send({ ...append, term: 3 }, 'n2');
   // The node has a leader now, and asks it for a session.
-  let said = (await cluster.next()).body;
-  while (said.type !== 'bundle') said = (await cluster.next()).body;
-  const types = parsePackets(said as Body).map(
+  let sentBody = (await cluster.next()).body;
+  while (sentBody.type !== 'bundle') sentBody = (await cluster.next()).body;
+  const types = parsePackets(sentBody as Body).map(
     (packet) => packet.kind === 'direct' && packet.payload.type,
   );
   assert.deepEqual(types, ['forwardRequest', 'appendResponse'], 'a valid append gets a response');

@@ -10,13 +10,13 @@ afterEach(() => {
   for (const node of running.splice(0)) node.end();
 });
 
-interface Counted {
+interface ObservedNode {
   readonly node: StreamedNode;
   readonly read: (readonly [peer: string, bytes: number])[];
   readonly written: (readonly [peer: string, bytes: number])[];
 }
 
-async function counted(): Promise<Counted> {
+async function startObservedNode(): Promise<ObservedNode> {
   const read: (readonly [string, number])[] = [];
   const written: (readonly [string, number])[] = [];
   const node = await StreamedNode.initialized(undefined, {
@@ -39,7 +39,7 @@ function bytesTo(lines: readonly string[], dest: string): number {
 }
 
 test('the observer gets the byte size of each written line, ASCII or not', async () => {
-  const { node, written } = await counted();
+  const { node, written } = await startObservedNode();
   const before = node.writes.length;
   for (const value of ['plain', 'grün', '😀😀', '', 'x'.repeat(100_000), 'é'.repeat(100_000)]) {
     node.node.send('n2', { type: 'note', value });
@@ -49,22 +49,24 @@ test('the observer gets the byte size of each written line, ASCII or not', async
   const lines = node.writes.slice(before).join('').split('\n');
   assert.equal(written.length, 12);
   for (const dest of ['n2', 'n3']) {
-    const told = written.filter(([to]) => to === dest).reduce((sum, [, bytes]) => sum + bytes, 0);
-    assert.equal(told, bytesTo(lines, dest), dest);
+    const reportedBytes = written
+      .filter(([to]) => to === dest)
+      .reduce((sum, [, bytes]) => sum + bytes, 0);
+    assert.equal(reportedBytes, bytesTo(lines, dest), dest);
   }
 });
 
 test('the observer gets the byte size of each message read, but not of malformed lines', async () => {
-  const { node, read } = await counted();
+  const { node, read } = await startObservedNode();
   const line = (value: string): string =>
     `${JSON.stringify({ src: 'n2', dest: 'n1', body: { type: 'note', value } })}\n`;
   const lines = [line('plain'), line('grün'), line('😀'), line('x'.repeat(50_000))];
   for (const each of lines) node.write(each);
   node.write('not a message\n');
   await node.ask({ type: 'magic' });
-  const ofPeer = read.filter(([src]) => src === 'n2');
+  const peerLines = read.filter(([src]) => src === 'n2');
   assert.deepEqual(
-    ofPeer.map(([, bytes]) => bytes),
+    peerLines.map(([, bytes]) => bytes),
     lines.map((each) => Buffer.byteLength(each)),
   );
 });

@@ -44,7 +44,7 @@ export interface Answer {
 const clientTimeoutMs = 5000;
 
 /** How often to poll a node while waiting for it to respond. */
-const askEveryMs = 20;
+const pollIntervalMs = 20;
 
 export class LiveCluster {
   readonly nodes: readonly string[];
@@ -56,7 +56,7 @@ export class LiveCluster {
   onAnswer: (answer: Answer) => void = () => {};
   readonly #clock = new TimerScope(realClock);
   readonly #directory = mkdtempSync(join(tmpdir(), 'raftwright-live-'));
-  readonly #open = new Map<number, (reply: Body | null) => void>();
+  readonly #pending = new Map<number, (reply: Body | null) => void>();
   #nextMsgId = 1;
 
   private constructor({ nodeCount, latency, args = [], onMessage = () => {} }: LiveOptions) {
@@ -77,13 +77,13 @@ export class LiveCluster {
       logDirectory,
       network: this.network,
       clock: this.#clock,
-      onBadLine: ({ node, problem }) => this.#broke(`${node}: ${problem}`),
-      onStderrLine: (node, line) => this.#noteLine(node, line),
+      onBadLine: ({ node, problem }) => this.#fail(`${node}: ${problem}`),
+      onStderrLine: (node, line) => this.#onLogLine(node, line),
       onRestarted: () => {},
       onOverflow: () => {},
     });
     this.network.add('client', 'client', ({ message: { body } }) => {
-      this.#open.get(body.in_reply_to ?? 0)?.(body);
+      this.#pending.get(body.in_reply_to ?? 0)?.(body);
     });
   }
 
@@ -133,7 +133,7 @@ export class LiveCluster {
       nodes.map(
         (node) =>
           new Promise<void>((resolve) => {
-            const cancel = this.#clock.every(askEveryMs, async () => {
+            const cancel = this.#clock.every(pollIntervalMs, async () => {
               const { reply } = await this.ask(node, { type: 'write', key: 0, value: 0 });
               if (reply?.type !== 'write_ok') return;
               cancel();
@@ -150,13 +150,13 @@ export class LiveCluster {
     return new Promise((resolve) => {
       const end = (reply: Body | null): void => {
         cancel();
-        this.#open.delete(msgId);
+        this.#pending.delete(msgId);
         const answer = { node, type: body.type, invokedMs, answeredMs: this.nowMs, reply };
         this.onAnswer(answer);
         resolve(answer);
       };
       const cancel = this.#clock.after(clientTimeoutMs, () => end(null));
-      this.#open.set(msgId, end);
+      this.#pending.set(msgId, end);
       this.network.send({ src: 'client', dest: node, body: { ...body, msg_id: msgId } });
     });
   }
@@ -188,7 +188,7 @@ export class LiveCluster {
     );
   }
 
-  #noteLine(node: string, line: string): void {
+  #onLogLine(node: string, line: string): void {
     const port = /: metrics on http:\/\/[^/]*:(\d+)\//.exec(line)?.[1];
     if (port !== undefined) this.#metricsPorts.set(node, Number(port));
     const term = /: leader in term (\d+)/.exec(line)?.[1];
@@ -197,8 +197,8 @@ export class LiveCluster {
     }
   }
 
-  #broke(why: string): never {
-    throw new Error(why);
+  #fail(reason: string): never {
+    throw new Error(reason);
   }
 }
 

@@ -7,12 +7,12 @@ import { repositoryFile } from '../support/process.ts';
 import { fullRegistry, renderTables } from './metrics-page.ts';
 
 const page = repositoryFile('docs/maelstrom/metrics.md');
-const mark = '<!-- What follows is written by `make metrics`. -->\n\n';
+const marker = '<!-- What follows is written by `make metrics`. -->\n\n';
 
 test('docs/maelstrom/metrics.md lists exactly the metric families of a node', () => {
-  const [head = '', ...rest] = readFileSync(page, 'utf8').split(mark);
-  assert.equal(rest.length, 1, `expected exactly one marker before the tables: ${mark}`);
-  const text = head + mark + renderTables(fullRegistry().collect());
+  const [head = '', ...rest] = readFileSync(page, 'utf8').split(marker);
+  assert.equal(rest.length, 1, `expected exactly one marker before the tables: ${marker}`);
+  const text = head + marker + renderTables(fullRegistry().collect());
   if (process.env['UPDATE'] === '1') writeFileSync(page, text);
   assert.equal(
     readFileSync(page, 'utf8'),
@@ -30,9 +30,9 @@ test("every metric's help text is a complete sentence", () => {
 
 test('counters export all known label values as 0 from the start', () => {
   // Peer labels are known only after startup, and the registry's own counters are labelled by family.
-  const isOpen = (label: string): boolean => label === 'peer' || label === 'family';
+  const isDynamic = (label: string): boolean => label === 'peer' || label === 'family';
   for (const family of fullRegistry().collect()) {
-    if (family.type !== 'counter' || family.labels.some(isOpen)) continue;
+    if (family.type !== 'counter' || family.labels.some(isDynamic)) continue;
     if (family.name === 'process_cpu_seconds_total') continue;
     if (family.name === 'kv_duplicate_requests_total') continue; // absent until the state machine exists
     assert.ok(family.samples.length >= 1, family.name);

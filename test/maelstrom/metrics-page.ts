@@ -72,16 +72,16 @@ export function fullRegistry(): Registry {
 
 /** @throws Error when a family matches no topic */
 export function renderTables(families: readonly CollectedFamily[]): string {
-  const left = [...families];
+  const remaining = [...families];
   const sections = topics.map(({ title, note, names }) => {
-    const own = left.filter(({ name }) => names.test(name));
-    for (const family of own) left.splice(left.indexOf(family), 1);
-    const rows = own.map(rowOf);
+    const matching = remaining.filter(({ name }) => names.test(name));
+    for (const family of matching) remaining.splice(remaining.indexOf(family), 1);
+    const rows = matching.map(rowOf);
     const notes = note === undefined ? [] : [note, ''];
     return [`### ${title}`, '', ...notes, ...header, ...rows, ''].join('\n');
   });
-  if (left.length > 0)
-    throw new Error(`no topic matches ${left.map(({ name }) => name).join(', ')}`);
+  if (remaining.length > 0)
+    throw new Error(`no topic matches ${remaining.map(({ name }) => name).join(', ')}`);
   return `${sections.join('\n')}`;
 }
 
@@ -105,13 +105,13 @@ function typeOf(family: CollectedFamily): string {
 }
 
 /** The maximum number of values that are listed for a label. */
-const listedMax = 8;
+const maxListedValues = 8;
 
 /** Formats a label for the docs table, with its values if they are known at startup. */
 function labelText(family: CollectedFamily, label: string, position: number): string {
   const values = [...new Set(family.samples.map(({ labels }) => labels[position] ?? ''))].sort();
   // The label values of gauges, such as the version of Node.js, are not a fixed set.
   const isKnown = family.type !== 'gauge' && values.length > 0;
-  const isListed = isKnown && values.length <= listedMax;
+  const isListed = isKnown && values.length <= maxListedValues;
   return `\`${label}\`${isListed ? `: ${values.join(', ')}` : ''}`;
 }

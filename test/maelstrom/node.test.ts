@@ -4,7 +4,7 @@ import { VirtualClock } from '../../src/lab/model/time/virtual-clock.ts';
 import { errorCodes, RpcError } from '../../src/maelstrom/errors.ts';
 import type { MaelstromNode } from '../../src/maelstrom/node.ts';
 import { KeyValueService, TimestampService } from '../../src/maelstrom/services.ts';
-import { quiet, StreamedNode } from './streams.ts';
+import { flushEvents, StreamedNode } from './streams.ts';
 
 function echo(node: MaelstromNode): void {
   node.handle('echo', (body) => ({ type: 'echo_ok', echo: body['echo'] ?? null }));
@@ -14,7 +14,7 @@ test("init sets the node's identity, and is answered after the initializers have
   const order: string[] = [];
   const node = new StreamedNode((it) => {
     it.onInit(async () => {
-      await quiet();
+      await flushEvents();
       order.push(`${it.id} of ${it.nodeIds}`);
     });
   });
@@ -39,7 +39,7 @@ test("a handler's sync or async result becomes the reply, and undefined sends no
   const node = await StreamedNode.initialized((it) => {
     echo(it);
     it.handle('later', async () => {
-      await quiet();
+      await flushEvents();
       return { type: 'later_ok' };
     });
     it.handle('silent', () => undefined);
@@ -66,7 +66,7 @@ test('a message without msg_id is handled but gets no reply', async () => {
   });
   node.send({ type: 'note' });
   node.send({ type: 'nobody knows this' });
-  await quiet();
+  await flushEvents();
   assert.equal(handled, 1);
   assert.equal(node.messages.length, 1, 'only init_ok was sent');
 });
@@ -77,7 +77,7 @@ test('a thrown RpcError becomes the reply; other exceptions are logged and becom
       throw new RpcError(errorCodes.preconditionFailed, 'not that');
     });
     it.handle('break', async () => {
-      await quiet();
+      await flushEvents();
       throw new TypeError('a fault of the program');
     });
   });
@@ -109,7 +109,7 @@ test('an unknown message type gets error 10, and a request before init gets erro
 test('a request that arrives right after init waits for the initialization', async () => {
   const node = new StreamedNode((it) => {
     echo(it);
-    it.onInit(() => quiet());
+    it.onInit(() => flushEvents());
   });
   node.send({ type: 'init', msg_id: 1, node_id: 'n1', node_ids: ['n1'] });
   node.send({ type: 'echo', msg_id: 2, echo: 5 });
@@ -145,7 +145,7 @@ test('a failing initializer causes error 13 and leaves the node uninitialized', 
   const node = new StreamedNode((it) => {
     echo(it);
     it.onInit(async () => {
-      await quiet();
+      await flushEvents();
       throw new Error('the disk is missing');
     });
   });
@@ -194,7 +194,7 @@ test('a malformed line is counted, logged once, and gets error 12 if its sender 
   node.write(Buffer.from([0x22, 0xff, 0x22, 0x0a]));
   const invalidUtf8 = '{"src":"c1","dest":"n1","body":{"type":"echo","msg_id":9,"echo":"?"}}\n';
   node.write(Buffer.from(invalidUtf8.replace('?', '\xe9'), 'latin1'));
-  await quiet();
+  await flushEvents();
   assert.equal((await node.ask({ type: 'echo', echo: 'still here' }))['code'], 12);
   const errors = node.messages.filter(({ body }) => body.type === 'error');
   assert.equal(errors.length, answered.length + 1);
@@ -202,7 +202,7 @@ test('a malformed line is counted, logged once, and gets error 12 if its sender 
   assert.equal(counted, answered.length + unanswered.length + 2);
   assert.equal(node.logged.length, counted);
   assert.match(node.logged.join('\n'), /garbage/);
-  await quiet();
+  await flushEvents();
   assert.equal(node.messages.at(-1)?.body.type, 'echo_ok', 'the node keeps serving');
 });
 
@@ -234,7 +234,7 @@ test('a node never replies to a reply, which prevents endless loops', async () =
   const node = await StreamedNode.initialized();
   node.send({ type: 'error', code: 10, text: 'x', in_reply_to: 5, msg_id: 6 }, 'n2');
   node.write('{"src":"n2","dest":"n1","body":{"type":5,"in_reply_to":5,"msg_id":6}}\n');
-  await quiet();
+  await flushEvents();
   assert.equal(node.messages.length, 1);
 });
 
@@ -325,7 +325,7 @@ test('all messages of one event loop turn are sent in one write', async () => {
   const before = node.writes.length;
   for (let i = 0; i < 50; i++) node.send({ type: 'echo', echo: i, msg_id: 100 + i });
   node.node.send('n2', { type: 'hello' });
-  await quiet();
+  await flushEvents();
   assert.equal(node.messages.length, 52);
   assert.ok(node.writes.length - before <= 2, `${node.writes.length - before} writes`);
 });
@@ -333,7 +333,7 @@ test('all messages of one event loop turn are sent in one write', async () => {
 test('when the input ends, the node answers pending requests and then stops', async () => {
   const node = await StreamedNode.initialized((it) => {
     it.handle('slow', async () => {
-      await quiet();
+      await flushEvents();
       return { type: 'slow_ok' };
     });
   });
@@ -351,7 +351,7 @@ test('a handler that never settles does not prevent shutdown', async () => {
   );
   node.send({ type: 'never', msg_id: 3 });
   node.end();
-  await quiet();
+  await flushEvents();
   await clock.advance(500);
   await node.ended;
 });

@@ -20,7 +20,7 @@ interface SentMessage {
   readonly atMs: number;
 }
 
-class Paced {
+class PacedSender {
   readonly clock = new VirtualClock();
   readonly sent: SentMessage[] = [];
   unreachable: NodeId | null = null;
@@ -50,7 +50,7 @@ class Paced {
   }
 
   /** Sends a request to a node every millisecond. */
-  async ask(count: number, to: NodeId = n2): Promise<void> {
+  async sendRequests(count: number, to: NodeId = n2): Promise<void> {
     for (let at = 0; at < count; at++) {
       this.send('forwardRequest', to);
       await this.clock.advance(1);
@@ -59,7 +59,7 @@ class Paced {
 }
 
 test('pacing: an idle node sends each message immediately', async () => {
-  const paced = new Paced();
+  const paced = new PacedSender();
   for (let count = 1; count <= 50; count++) {
     const kind = ['appendRequest', 'appendResponse', 'forwardRequest', 'commitHint'][count % 4];
     paced.send(kind ?? '', n5);
@@ -70,7 +70,7 @@ test('pacing: an idle node sends each message immediately', async () => {
 });
 
 test('pacing: a busy node sends a batch every 10 ms, or every 35 ms under high CPU load', async () => {
-  const paced = new Paced();
+  const paced = new PacedSender();
   for (const [load, spacingMs] of [
     [0, 10],
     [0.6, 10],
@@ -78,12 +78,12 @@ test('pacing: a busy node sends a batch every 10 ms, or every 35 ms under high C
     [0.7, 22.5],
   ] as const) {
     paced.load = load;
-    await paced.ask(200);
+    await paced.sendRequests(200);
     paced.sent.length = 0;
-    await paced.ask(700);
-    const waves = new Set(paced.sent.map(({ atMs }) => atMs)).size;
+    await paced.sendRequests(700);
+    const batches = new Set(paced.sent.map(({ atMs }) => atMs)).size;
     const expected = 700 / spacingMs;
-    assert.ok(Math.abs(waves - expected) <= 5, `${waves} batches at CPU load ${load}`);
+    assert.ok(Math.abs(batches - expected) <= 5, `${batches} batches at CPU load ${load}`);
     assert.ok(paced.sent.length >= 660, 'messages do not accumulate in the queue');
   }
 });
@@ -97,22 +97,24 @@ test('pacing: the batch interval grows with the cluster size and the round-trip 
     [25, 500, 160],
     [25, 60_000, 310],
   ] as const) {
-    const paced = new Paced(Array.from({ length: size - 1 }, (_, at) => asNodeId(`n${at + 2}`)));
+    const paced = new PacedSender(
+      Array.from({ length: size - 1 }, (_, at) => asNodeId(`n${at + 2}`)),
+    );
     paced.roundTripMs = roundTripMs;
-    await paced.ask(1000);
+    await paced.sendRequests(1000);
     paced.sent.length = 0;
-    await paced.ask(3000);
-    const waves = new Set(paced.sent.map(({ atMs }) => atMs)).size;
+    await paced.sendRequests(3000);
+    const batches = new Set(paced.sent.map(({ atMs }) => atMs)).size;
     assert.ok(
-      Math.abs(waves - 3000 / spacingMs) <= 2,
-      `${waves} batches at a round trip of ${roundTripMs} ms`,
+      Math.abs(batches - 3000 / spacingMs) <= 2,
+      `${batches} batches at a round trip of ${roundTripMs} ms`,
     );
   }
 });
 
 test('pacing: a response is delayed briefly, and is sent with other queued messages', async () => {
-  const paced = new Paced();
-  await paced.ask(100, n3);
+  const paced = new PacedSender();
+  await paced.sendRequests(100, n3);
   paced.sent.length = 0;
   const startMs = paced.clock.now();
   paced.send('forwardResponse', n2);
@@ -127,8 +129,8 @@ test('pacing: a response is delayed briefly, and is sent with other queued messa
 });
 
 test('pacing: election messages are never delayed', async () => {
-  const paced = new Paced();
-  await paced.ask(100);
+  const paced = new PacedSender();
+  await paced.sendRequests(100);
   for (const kind of ['preVoteRequest', 'voteRequest', 'voteResponse', 'timeoutNow']) {
     paced.sent.length = 0;
     paced.send(kind, n4);
@@ -138,9 +140,9 @@ test('pacing: election messages are never delayed', async () => {
 });
 
 test('pacing: a batch goes to a reachable majority first, and to the other followers later', async () => {
-  const paced = new Paced();
-  const wave = async (): Promise<NodeId[]> => {
-    await paced.ask(100);
+  const paced = new PacedSender();
+  const firstRecipients = async (): Promise<NodeId[]> => {
+    await paced.sendRequests(100);
     await paced.clock.advance(15);
     paced.sent.length = 0;
     for (const to of [n2, n3, n4, n5]) paced.send('appendRequest', to);
@@ -150,7 +152,7 @@ test('pacing: a batch goes to a reachable majority first, and to the other follo
     const firstMs = appends[0]?.atMs;
     return appends.filter(({ atMs }) => atMs === firstMs).map(({ to }) => to);
   };
-  assert.deepEqual(await wave(), [n2, n3]);
+  assert.deepEqual(await firstRecipients(), [n2, n3]);
   paced.unreachable = n2;
-  assert.deepEqual(await wave(), [n3, n4]);
+  assert.deepEqual(await firstRecipients(), [n3, n4]);
 });

@@ -7,7 +7,7 @@ import type { Body } from '../../src/maelstrom/message.ts';
 import { PeerLinks } from '../../src/maelstrom/transport/peer-links.ts';
 import { bundleBody, parsePackets } from '../../src/maelstrom/transport/peer-packets.ts';
 
-const word: Body = { type: 'word' };
+const small: Body = { type: 'word' };
 
 const payloads = (body: Body): unknown[] =>
   parsePackets(body).map((packet) => packet.kind === 'direct' && packet.payload);
@@ -25,27 +25,27 @@ function linksOf(): {
 
 test('peer messages of one event loop turn are bundled, and a single one is sent unwrapped', async () => {
   const { clock, links, sent } = linksOf();
-  links.send('n2', word);
+  links.send('n2', small);
   await clock.advance(1);
-  for (let count = 0; count < 3; count++) links.send('n2', word);
+  for (let count = 0; count < 3; count++) links.send('n2', small);
   await clock.advance(1);
-  assert.deepEqual(sent.map(payloads), [[word], [word, word, word]]);
-  assert.equal(sent[0], word);
+  assert.deepEqual(sent.map(payloads), [[small], [small, small, small]]);
+  assert.equal(sent[0], small);
 });
 
 test('a large peer message is not bundled', async () => {
   const { clock, links, sent } = linksOf();
   const large = { type: 'word', text: 'x'.repeat(1024 * 1024) };
-  for (const body of [word, large, large, word, word]) links.send('n2', body);
+  for (const body of [small, large, large, small, small]) links.send('n2', body);
   await clock.advance(1);
-  assert.deepEqual(sent.map(payloads), [[word], [large], [large], [word, word]]);
-  assert.deepEqual(sent.slice(0, 3), [word, large, large]);
+  assert.deepEqual(sent.map(payloads), [[small], [large], [large], [small, small]]);
+  assert.deepEqual(sent.slice(0, 3), [small, large, large]);
 });
 
 test('bundling and unbundling preserves any message content', () => {
   const values = [`"`, `'`, `\\"`, `\\'`, `'"\\`, '\u2028 \n é 🚀', `{"a":'b'}`, 1e21, null];
   for (const value of values) {
-    const bodies = [{ type: 'word', value, [String(value)]: [value] }, word];
+    const bodies = [{ type: 'word', value, [String(value)]: [value] }, small];
     const line = JSON.stringify(bundleBody(bodies));
     assert.deepEqual(payloads(JSON.parse(line)), bodies);
   }

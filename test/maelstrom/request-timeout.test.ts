@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { type Answer, type NodeExtras, VirtualCluster } from './virtual-cluster.ts';
+import { type NodeExtras, type TimedReply, VirtualCluster } from './virtual-cluster.ts';
 
 async function clusterWith(meanMs: number, extras: NodeExtras = {}): Promise<VirtualCluster> {
   const cluster = await VirtualCluster.start(
@@ -15,7 +15,7 @@ async function clusterWith(meanMs: number, extras: NodeExtras = {}): Promise<Vir
   return cluster;
 }
 
-async function writeAt(cluster: VirtualCluster, node = ''): Promise<Answer> {
+async function writeAt(cluster: VirtualCluster, node = ''): Promise<TimedReply> {
   const answer = cluster.write(node, 1, 1);
   await cluster.clock.advance(5000);
   return await answer;
@@ -37,7 +37,7 @@ for (const [latencyMs, clientTimeoutMs] of [
   test(`with a latency of ${latencyMs} ms, an isolated node returns an error before its client times out`, async () => {
     const cluster = await clusterWith(latencyMs);
     const [follower = ''] = cluster.followers;
-    cluster.cutOff(follower);
+    cluster.isolate(follower);
     await cluster.clock.advance(10_000);
     const { body, tookMs } = await writeAt(cluster, follower);
     assert.equal(body?.['code'], 11);

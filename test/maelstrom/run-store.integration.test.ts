@@ -34,7 +34,7 @@ const read = { type: 'read', key: 1 };
 const scratch = mkdtempSync(join(tmpdir(), 'raftwright-run-'));
 after(() => rmSync(scratch, { recursive: true, force: true }));
 
-const temporary = (): string => mkdtempSync(join(scratch, 'tmp-'));
+const tempDirectory = (): string => mkdtempSync(join(scratch, 'tmp-'));
 
 const rootIn = (tmp: string): string => join(tmp, `raftwright-${process.geteuid?.()}`);
 
@@ -92,14 +92,14 @@ class Jvm {
     return value ?? `error ${code}`;
   }
 
-  async logs(line: RegExp): Promise<string> {
+  async waitForLog(line: RegExp): Promise<string> {
     await this.child.until(({ stderr }) => line.test(stderr));
     return line.exec(this.child.stderr)?.[1] ?? '';
   }
 
   /** The node's data directory in the first Maelstrom test. */
-  data(): Promise<string> {
-    return this.logs(/data in (\/.*)\n/);
+  dataDirectory(): Promise<string> {
+    return this.waitForLog(/data in (\/.*)\n/);
   }
 
   async end(): Promise<string> {
@@ -122,17 +122,21 @@ async function withValue(
 
 test('a restarted node recovers its data, but the next Maelstrom test starts empty', async (t) => {
   // If Maelstrom inherits RAFTWRIGHT_RUN, all its tests see the same value, so the node must ignore it.
-  const jvm = await withValue(t, 7, { TMPDIR: temporary(), RAFTWRIGHT_RUN: 'inherited' });
+  const jvm = await withValue(t, 7, { TMPDIR: tempDirectory(), RAFTWRIGHT_RUN: 'inherited' });
   assert.equal(await jvm.valueAfterKill(), 7);
   assert.equal(await jvm.valueAfterKill(), 7);
   await jvm.kill(); // The node is down when the test ends.
   await jvm.start();
   assert.equal(await jvm.valueAfterKill(), 'error 20');
-  assert.equal(existsSync(await jvm.data()), false, 'the data of the first test is removed');
+  assert.equal(
+    existsSync(await jvm.dataDirectory()),
+    false,
+    'the data of the first test is removed',
+  );
 });
 
 test('concurrent runs have separate data, and only the data of finished runs is removed', async (t) => {
-  const env = { TMPDIR: temporary() };
+  const env = { TMPDIR: tempDirectory() };
   const [ended, paused] = await Promise.all([withValue(t, 1, env), withValue(t, 2, env)]);
   assert.equal(await ended.valueAfterKill(), 1);
   await ended.kill();
@@ -140,26 +144,26 @@ test('concurrent runs have separate data, and only the data of finished runs is 
   await paused.kill();
   paused.child.process.kill('SIGSTOP');
   await withValue(t, 3, env).finally(() => paused.child.process.kill('SIGCONT'));
-  assert.equal(existsSync(await ended.data()), false);
+  assert.equal(existsSync(await ended.dataDirectory()), false);
   await paused.restart();
   assert.equal((await paused.ask(read))['value'], 2);
   assert.equal(statSync(rootIn(env.TMPDIR)).mode & 0o777, 0o700);
 });
 
 test('a Maelstrom run that reuses an earlier process ID starts with empty data', async (t) => {
-  const env = { TMPDIR: temporary() };
+  const env = { TMPDIR: tempDirectory() };
   const earlier = await withValue(t, 1, env);
   await earlier.kill();
   await earlier.end();
   const later = new Jvm(t, env);
-  const run = dirname(dirname(await earlier.data()));
+  const run = dirname(dirname(await earlier.dataDirectory()));
   renameSync(run, run.replace(/\d+(?=(@\d+)?$)/, `${later.child.process.pid}`));
   await later.start();
   assert.equal(await later.valueAfterKill(), 'error 20');
 });
 
 test('cleanup of old test data spares a run in another container', async (t) => {
-  const tmp = temporary();
+  const tmp = tempDirectory();
   const foreign = join(rootIn(tmp), '4194999@1');
   mkdirSync(foreign, { recursive: true, mode: 0o700 });
   await withValue(t, 1, { TMPDIR: tmp });
@@ -182,7 +186,7 @@ function withoutProc(tmp: string): Record<string, string> {
 }
 
 test('a restarted node recovers its data when neither ps nor /proc is available', async (t) => {
-  const tmp = temporary();
+  const tmp = tempDirectory();
   const jvm = await withValue(t, 7, { ...withoutProc(tmp), PATH: tmp });
   assert.equal(await jvm.valueAfterKill(), 7);
   await jvm.kill();
@@ -193,7 +197,7 @@ test('a restarted node recovers its data when neither ps nor /proc is available'
 test('a node recovers its data behind a wrapper script that does not use exec', {
   skip: existsSync('/bin/ps') ? false : 'needs /bin/ps to find the parent of another process',
 }, async (t) => {
-  for (const env of [{ TMPDIR: temporary() }, withoutProc(temporary())]) {
+  for (const env of [{ TMPDIR: tempDirectory() }, withoutProc(tempDirectory())]) {
     const jvm = await withValue(t, 7, env, wrapperScript);
     assert.equal(await jvm.valueAfterKill(), 7);
   }
@@ -201,17 +205,17 @@ test('a node recovers its data behind a wrapper script that does not use exec', 
 
 test('a node with a custom state machine recovers its data after a kill', async (t) => {
   const auction = [process.execPath, repositoryFile('dist/examples/auction-node.js')];
-  const jvm = new Jvm(t, { TMPDIR: temporary() }, auction);
+  const jvm = new Jvm(t, { TMPDIR: tempDirectory() }, auction);
   // The node's time limit is short, and a bid is safe to retry.
-  const answerTo = async (body: object): Promise<Body> => {
+  const requestWithRetry = async (body: object): Promise<Body> => {
     const answer = await jvm.ask(body);
-    return answer.type === 'error' ? await answerTo(body) : answer;
+    return answer.type === 'error' ? await requestWithRetry(body) : answer;
   };
   await jvm.start();
-  await answerTo({ type: 'bid', bidder: 'Ada', amount: 5 });
+  await requestWithRetry({ type: 'bid', bidder: 'Ada', amount: 5 });
   await jvm.kill();
   await jvm.restart();
-  assert.equal((await answerTo({ type: 'highest' }))['bidder'], 'Ada');
+  assert.equal((await requestWithRetry({ type: 'highest' }))['bidder'], 'Ada');
 });
 
 test('unique-ids repeats no ID when it is killed during writes and snapshots', async (t) => {
@@ -225,10 +229,10 @@ test('unique-ids repeats no ID when it is killed during writes and snapshots', a
     ...longTimeoutFlags,
   ];
   const command = [repositoryFile('bin/raft-node'), ...flags];
-  const jvm = new Jvm(t, { TMPDIR: temporary() }, command);
+  const jvm = new Jvm(t, { TMPDIR: tempDirectory() }, command);
   await jvm.start();
-  for (let life = 0; life < 8; life++) {
-    for (let request = 0; request < 30 * life; request++) jvm.send({ type: 'generate' });
+  for (let incarnation = 0; incarnation < 8; incarnation++) {
+    for (let request = 0; request < 30 * incarnation; request++) jvm.send({ type: 'generate' });
     assert.equal((await jvm.ask({ type: 'generate' })).type, 'generate_ok');
     for (let request = 0; request < 500; request++) jvm.send({ type: 'generate' });
     await jvm.kill();
@@ -240,18 +244,18 @@ test('unique-ids repeats no ID when it is killed during writes and snapshots', a
 });
 
 test('a restarted node that has lost its data refuses to join the cluster and logs why', async (t) => {
-  const jvm = await withValue(t, 7, { TMPDIR: temporary() });
+  const jvm = await withValue(t, 7, { TMPDIR: tempDirectory() });
   await jvm.kill();
-  const data = await jvm.data();
+  const data = await jvm.dataDirectory();
   for (const name of readdirSync(data)) rmSync(join(data, name));
   assert.equal((await jvm.restart())['code'], 13);
   assert.equal((await jvm.ask(write(8)))['code'], 11);
-  await jvm.logs(/restarted, and cannot rejoin the cluster/);
+  await jvm.waitForLog(/restarted, and cannot rejoin the cluster/);
 });
 
 const unusable: { readonly [what: string]: (tmp: string) => void } = {
   'is missing': (tmp) => rmSync(tmp, { recursive: true }),
-  'has a symlink in place of the data root': (tmp) => symlinkSync(temporary(), rootIn(tmp)),
+  'has a symlink in place of the data root': (tmp) => symlinkSync(tempDirectory(), rootIn(tmp)),
   'has a data root that other users can modify': (tmp) => {
     mkdirSync(rootIn(tmp));
     if (process.geteuid?.() === 0) chownSync(rootIn(tmp), 1, 1);
@@ -259,22 +263,22 @@ const unusable: { readonly [what: string]: (tmp: string) => void } = {
   },
 };
 
-for (const [what, spoil] of Object.entries(unusable)) {
+for (const [what, makeUnusable] of Object.entries(unusable)) {
   test(`if the temporary directory ${what}, a node warns and serves from memory until it is killed`, async (t) => {
-    const tmp = temporary();
-    spoil(tmp);
+    const tmp = tempDirectory();
+    makeUnusable(tmp);
     const jvm = await withValue(t, 7, { TMPDIR: tmp });
-    await jvm.logs(/WARNING: data in memory only.*raftwright-run-/);
+    await jvm.waitForLog(/WARNING: data in memory only.*raftwright-run-/);
     assert.equal(await jvm.valueAfterKill(), 'error 11');
     assert.deepEqual(existsSync(tmp) ? readdirSync(rootIn(tmp)) : [], []);
   });
 }
 
 test('with --in-memory, a node writes nothing, and warns after a restart', async (t) => {
-  const tmp = temporary();
+  const tmp = tempDirectory();
   const jvm = await withValue(t, 7, { TMPDIR: tmp }, [...linKv, '--in-memory']);
   assert.equal(await jvm.valueAfterKill(), 'error 20');
-  await jvm.logs(/WARNING: restarted with an in-memory store/);
+  await jvm.waitForLog(/WARNING: restarted with an in-memory store/);
   assert.deepEqual(readdirSync(tmp), []);
 });
 
@@ -305,14 +309,14 @@ async function readInNewProcess(
 
 for (const [system, envOf] of Object.entries(systems)) {
   test(`${system}, a node fed by a shell script's pipe starts with no data, whichever client sends init`, async () => {
-    const env = envOf(temporary());
+    const env = envOf(tempDirectory());
     for (const src of ['c0', 'c2', 'c1', 'c2', 'c2', 'me']) {
       assert.equal(await readInNewProcess(pipingScript, env, src, 'endOfInput'), 'error 20', src);
     }
   });
 
   test(`${system}, a custom harness without RAFTWRIGHT_RUN loses no write when it kills a node`, async () => {
-    const env = envOf(temporary());
+    const env = envOf(tempDirectory());
     assert.equal(await readInNewProcess(linKv, env, 'c0', 'kill'), 'error 20');
     assert.equal(await readInNewProcess(linKv, env, 'c9', 'kill'), 7);
     assert.equal(
@@ -329,14 +333,14 @@ for (const [how, command, end] of [
   ['kills the script that pipes lines into a node', pipingScript, 'kill'],
 ] as const) {
   test(`a custom harness without RAFTWRIGHT_RUN loses no write when it ${how}`, async () => {
-    const env = { TMPDIR: temporary() };
+    const env = { TMPDIR: tempDirectory() };
     await readInNewProcess(command, env, 'c0', end);
     assert.equal(await readInNewProcess(command, env, 'c9', end), 7);
   });
 }
 
 test('a node ignores data from a different workload even if its init looks like a restart', async () => {
-  const env = { TMPDIR: temporary() };
+  const env = { TMPDIR: tempDirectory() };
   await readInNewProcess(linKv, env, 'c0', 'kill');
   const node = new Child(
     repositoryFile('bin/raft-node'),
@@ -350,12 +354,12 @@ test('a node ignores data from a different workload even if its init looks like 
 });
 
 test('without /proc, each Maelstrom test still gets its own --data-dir and --trace data', async (t) => {
-  const tmp = temporary();
+  const tmp = tempDirectory();
   const command = [...linKv, '--data-dir', join(tmp, 'data'), '--trace', join(tmp, 'trace.jsonl')];
   const earlier = await withValue(t, 7, withoutProc(tmp), command);
   assert.equal(await earlier.valueAfterKill(), 7);
   await earlier.kill();
-  const run = basename(dirname(await earlier.data()));
+  const run = basename(dirname(await earlier.dataDirectory()));
   assert.match(run, /^maelstrom-\d+-\d+$/);
   assert.ok(readFileSync(join(tmp, 'trace.n0.jsonl'), 'utf8').includes(run));
   const later = new Jvm(t, withoutProc(tmp), command);
@@ -365,15 +369,19 @@ test('without /proc, each Maelstrom test still gets its own --data-dir and --tra
 });
 
 test('a restarted node whose --data-dir is gone refuses to join the cluster', async (t) => {
-  const jvm = await withValue(t, 7, {}, [...linKv, '--data-dir', temporary()]);
+  const jvm = await withValue(t, 7, {}, [...linKv, '--data-dir', tempDirectory()]);
   await jvm.kill();
-  rmSync(await jvm.data(), { recursive: true });
+  rmSync(await jvm.dataDirectory(), { recursive: true });
   assert.equal((await jvm.restart())['code'], 13);
 });
 
 test('without /proc, /metrics has the number of open files and their limit', async (t) => {
-  const jvm = await withValue(t, 7, withoutProc(temporary()), [...linKv, '--metrics-port', '0']);
-  const metrics = await (await fetch(await jvm.logs(/metrics on (\S+) /))).text();
+  const jvm = await withValue(t, 7, withoutProc(tempDirectory()), [
+    ...linKv,
+    '--metrics-port',
+    '0',
+  ]);
+  const metrics = await (await fetch(await jvm.waitForLog(/metrics on (\S+) /))).text();
   await jvm.kill();
   assert.match(metrics, /^process_open_fds [1-9]/m);
   assert.match(metrics, /^process_max_fds [1-9]/m);

@@ -15,14 +15,14 @@ function start(size: number, seed = 5): Promise<VirtualCluster> {
 
 /** Sends broadcasts and reads at a fixed rate, without waiting for replies. Returns a growing list of reply types. */
 function load(cluster: VirtualCluster, rate: number): string[] {
-  const answers: string[] = [];
+  const replyTypes: string[] = [];
   let count = 0;
   cluster.clock.every(1000 / rate, () => {
     const node = cluster.names[count++ % cluster.names.length] ?? '';
     const request = count % 2 === 0 ? { type: 'broadcast', message: count } : { type: 'read' };
-    void cluster.ask(node, request).then(({ body }) => answers.push(body?.type ?? 'none'));
+    void cluster.ask(node, request).then(({ body }) => replyTypes.push(body?.type ?? 'none'));
   });
-  return answers;
+  return replyTypes;
 }
 
 const stalls: {
@@ -55,13 +55,13 @@ for (const [size, capacity, rate] of [
   for (const [name, stall] of Object.entries(stalls)) {
     test(`${size} nodes limited to ${capacity} messages per second serve all clients after ${name}`, async () => {
       const cluster = await start(size);
-      const answers = load(cluster, rate);
+      const replyTypes = load(cluster, rate);
       await stall(cluster, capacity);
       cluster.limit(capacity);
       await cluster.clock.advance(30_000);
-      answers.length = 0;
+      replyTypes.length = 0;
       await cluster.clock.advance(10_000);
-      assert.deepEqual(new Set(answers), new Set(['broadcast_ok', 'read_ok']));
+      assert.deepEqual(new Set(replyTypes), new Set(['broadcast_ok', 'read_ok']));
       assert.ok(cluster.congestion < capacity, `${cluster.congestion} messages are queued`);
     });
   }

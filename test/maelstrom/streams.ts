@@ -101,6 +101,6 @@ export class StreamedNode {
 }
 
 /** Resolves once pending stream data and promise callbacks have been processed. */
-export async function quiet(): Promise<void> {
+export async function flushEvents(): Promise<void> {
   for (let turn = 0; turn < 5; turn++) await new Promise((resolve) => setImmediate(resolve));
 }

@@ -16,7 +16,7 @@ import { MemoryStore } from '../../src/persistence/memory.ts';
 import { createRandom } from '../../src/raft/index.ts';
 
 /** The reply that a client received, and its latency. */
-export interface Answer {
+export interface TimedReply {
   /** Null if no reply arrived. */
   readonly body: Body | null;
   readonly tookMs: number;
@@ -59,7 +59,7 @@ export class VirtualCluster {
         const isBetweenNodes = this.names.includes(src) && this.names.includes(dest);
         if (event === 'send' && isBetweenNodes)
           this.sent.push({ from: src, type: body.type, atMs: this.clock.now() });
-        if (event === 'send') this.#sentTo.set(dest, this.linesTo(dest) + 1);
+        if (event === 'send') this.#sentTo.set(dest, this.messagesTo(dest) + 1);
       },
     });
   }
@@ -160,7 +160,7 @@ export class VirtualCluster {
   }
 
   /** Cuts all links of a node, in both directions. */
-  cutOff(name: string): void {
+  isolate(name: string): void {
     const others = this.names.filter((other) => other !== name);
     this.partition(
       new Map([
@@ -171,7 +171,7 @@ export class VirtualCluster {
   }
 
   /** The number of messages sent to a recipient so far. */
-  linesTo(name: string): number {
+  messagesTo(name: string): number {
     return this.#sentTo.get(name) ?? 0;
   }
 
@@ -181,26 +181,26 @@ export class VirtualCluster {
   }
 
   /** Sends a request, advances time, and returns the whole reply. */
-  async answer(node: string, body: Body): Promise<Reply> {
-    const asked = this.ask(node, body);
+  async askAndWait(node: string, body: Body): Promise<Reply> {
+    const pending = this.ask(node, body);
     await this.clock.advance(5000);
-    const { body: reply } = await asked;
+    const { body: reply } = await pending;
     if (reply === null) throw new Error(`${node} did not reply to ${body.type}`);
     const { in_reply_to: _, ...rest } = reply;
     return rest as Reply;
   }
 
   /** Sends a write or a read to a node. The reply arrives only when the test advances virtual time. */
-  async write(node: string, key: number, value: number): Promise<Answer> {
+  async write(node: string, key: number, value: number): Promise<TimedReply> {
     return await this.ask(node, linKvProtocol.toRequest({ f: 'write', key, value }));
   }
 
-  async read(node: string, key: number): Promise<Answer> {
+  async read(node: string, key: number): Promise<TimedReply> {
     return await this.ask(node, linKvProtocol.toRequest({ f: 'read', key, value: null }));
   }
 
   /** Sends a request to a node. The reply arrives only when the test advances virtual time. */
-  async ask(node: string, request: Parameters<Client['call']>[1]): Promise<Answer> {
+  async ask(node: string, request: Parameters<Client['call']>[1]): Promise<TimedReply> {
     const startMs = this.clock.now();
     const client = new Client(this.#network, this.clock, `c${1 + this.#clients++}`);
     const body = await client.call(node, request, 5000);

@@ -57,20 +57,20 @@ async function start(name: string) {
 const machinesIn = (text: unknown): string =>
   `${`${text}`.match(/(?<=`raft-node --machine )[\w-]+/g)}`;
 
-for (const { name, requests: own } of workloads) {
+for (const { name, requests: ownRequests } of workloads) {
   test(`${name} serves its own requests, and suggests the right --machine for those of other workloads`, async () => {
     const { ask, log } = await start(name);
-    const untried = new Set(Object.keys(own));
+    const untried = new Set(Object.keys(ownRequests));
     for (const [body, ...names] of requests) {
-      const answer = await ask(body);
+      const reply = await ask(body);
       // Sets and counters ignore a key, like any other field that they do not know.
-      const ignoresKey = body.type === 'read' && 'read' in own && name !== 'lin-kv';
+      const ignoresKey = body.type === 'read' && 'read' in ownRequests && name !== 'lin-kv';
       if (names.includes(name) || ignoresKey) {
-        assert.equal(answer?.type, `${body.type}_ok`);
+        assert.equal(reply?.type, `${body.type}_ok`);
         untried.delete(body.type);
       } else {
-        assert.equal(answer?.['code'], body.type in own ? 12 : 10);
-        assert.equal(machinesIn(answer?.['text']), `${names}`);
+        assert.equal(reply?.['code'], body.type in ownRequests ? 12 : 10);
+        assert.equal(machinesIn(reply?.['text']), `${names}`);
         assert.equal(log.filter((line) => machinesIn(line) === `${names}`).length, 1);
       }
     }

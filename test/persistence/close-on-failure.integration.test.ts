@@ -13,7 +13,7 @@ import { MemoryDisk } from './memory-disk.ts';
 import { persist, textFormat } from './text-commands.ts';
 
 /** Injects failures into calls on a disk and its files. As in close(2), a failed `close` still closes the file. */
-function failing<Target extends object>(target: Target, fails: () => boolean): Target {
+function withFailures<Target extends object>(target: Target, fails: () => boolean): Target {
   const failure = Object.assign(new Error('EIO: i/o error'), { code: 'EIO' });
   return new Proxy(target, {
     get(_, name) {
@@ -26,7 +26,7 @@ function failing<Target extends object>(target: Target, fails: () => boolean): T
           throw failure;
         }
         const result = await member.apply(target, args);
-        return name === 'open' ? failing(result, fails) : result;
+        return name === 'open' ? withFailures(result, fails) : result;
       };
     },
   });
@@ -36,10 +36,10 @@ function failing<Target extends object>(target: Target, fails: () => boolean): T
 async function failEachCall(
   use: (disk: Disk, incarnation: number) => Promise<void>,
 ): Promise<void> {
-  for (let failed = 1; ; failed++) {
+  for (let failingCall = 1; ; failingCall++) {
     const disk = new MemoryDisk();
     let calls = 0;
-    const faulty = failing(disk, () => ++calls === failed);
+    const faulty = withFailures(disk, () => ++calls === failingCall);
     try {
       await use(faulty, 0);
       // Files that a crash has left behind.
@@ -47,10 +47,10 @@ async function failEachCall(
         disk.files.set(name, Buffer.of(1));
       await use(faulty, 1);
     } catch (error) {
-      if (calls < failed) throw error;
+      if (calls < failingCall) throw error;
     }
-    assert.equal(disk.openFiles, 0, `no file is open after call ${failed} failed`);
-    if (calls < failed) return;
+    assert.equal(disk.openFiles, 0, `no file is open after call ${failingCall} failed`);
+    if (calls < failingCall) return;
   }
 }
 

@@ -12,10 +12,10 @@ import {
   storeConformance,
 } from '../../src/persistence/index.ts';
 import { delayedHarness } from './delayed-store.ts';
-import { wrongDelayedStores } from './wrong-delayed-stores.ts';
-import { inParts, wrongAboutParts } from './wrong-parts.ts';
-import { wrongSnapshotStores } from './wrong-snapshot-stores.ts';
-import { wrongWriters } from './wrong-writers.ts';
+import { buggyDelayedStores } from './wrong-delayed-stores.ts';
+import { buggyStreamingStores, withStreamingSnapshots } from './wrong-parts.ts';
+import { buggySnapshotStores } from './wrong-snapshot-stores.ts';
+import { buggyWriteStores } from './wrong-writers.ts';
 
 /** A harness whose medium is the store itself, so a crash loses nothing. */
 function inMemoryHarness(store: LogStore<string>): StoreHarness {
@@ -33,7 +33,7 @@ for (const { rule, run } of storeConformance) {
   test(`MemoryStore: ${rule}`, () => run(inMemoryHarness(new MemoryStore())));
   test(`store with delayed writes: ${rule}`, () => run(delayedHarness()));
   test(`store with streaming snapshots: ${rule}`, () =>
-    run(inMemoryHarness(inParts(new MemoryStore()))));
+    run(inMemoryHarness(withStreamingSnapshots(new MemoryStore()))));
 }
 
 for (const { rule, run } of failingStoreConformance) {
@@ -41,7 +41,7 @@ for (const { rule, run } of failingStoreConformance) {
 }
 
 /** The first rule that a store breaks, or null. */
-async function firstBroken<Harness extends StoreHarness>(
+async function firstViolatedRule<Harness extends StoreHarness>(
   rules: readonly StoreRule<Harness>[],
   harness: () => Harness,
 ): Promise<string | null> {
@@ -58,19 +58,23 @@ async function firstBroken<Harness extends StoreHarness>(
   return null;
 }
 
-for (const { defect, create } of [...wrongWriters, ...wrongSnapshotStores, ...wrongAboutParts]) {
+for (const { defect, create } of [
+  ...buggyWriteStores,
+  ...buggySnapshotStores,
+  ...buggyStreamingStores,
+]) {
   test(`the conformance suite rejects a store that ${defect}`, async () => {
     const harness = (): StoreHarness => inMemoryHarness(create(new MemoryStore()));
-    assert.notEqual(await firstBroken(storeConformance, harness), null);
+    assert.notEqual(await firstViolatedRule(storeConformance, harness), null);
   });
 }
 
-for (const { defect, create } of wrongDelayedStores) {
+for (const { defect, create } of buggyDelayedStores) {
   test(`the conformance suite rejects a store that ${defect}`, async () => {
     const rules: readonly StoreRule<FailingStoreHarness>[] = [
       ...failingStoreConformance,
       ...storeConformance,
     ];
-    assert.notEqual(await firstBroken(rules, () => delayedHarness(create)), null);
+    assert.notEqual(await firstViolatedRule(rules, () => delayedHarness(create)), null);
   });
 }

@@ -33,18 +33,18 @@ import { type CrashPoint, type PendingWrite, recordDisk } from './recorded-disk.
 export type OpenStore = (disk: Disk) => LogStore<string>;
 
 /** The store operations that a script can use. */
-export interface StoreUser {
+export interface StoreDriver {
   write(write: Partial<StoreWrite<string>>): void;
   saveSnapshot(meta: SnapshotMeta, data: Uint8Array): void;
   compact(index: number): void;
   /** Waits until no operation is pending. */
-  rest(): Promise<void>;
+  waitUntilIdle(): Promise<void>;
 }
 
-export type StoreScript = (user: StoreUser) => Promise<void>;
+export type StoreScript = (driver: StoreDriver) => Promise<void>;
 
 /** A point at which the store may crash, and what it must hold then. */
-export interface StorePoint extends CrashPoint {
+export interface StoreCrashPoint extends CrashPoint {
   readonly model: LogStoreModel<string>;
 }
 
@@ -64,20 +64,23 @@ const nothing: StoreWrite<string> = {
 };
 
 /** Runs a script on an empty disk, and returns all points at which it could have crashed. */
-export async function recordScript(open: OpenStore, script: StoreScript): Promise<StorePoint[]> {
+export async function recordScript(
+  open: OpenStore,
+  script: StoreScript,
+): Promise<StoreCrashPoint[]> {
   const clock = new VirtualClock();
   // Writes that arrive while the disk is busy are batched.
   const faults = { ...noFaults, diskMs: 1 };
   const disk = new SimulatedDisk({ clock, random: createRandom(1), faults });
   const model = new LogStoreModel<string>();
-  const points: StorePoint[] = [];
+  const points: StoreCrashPoint[] = [];
   const store = open(recordDisk(disk, (point) => points.push({ ...point, model: model.copy() })));
-  const rest = (): Promise<void> => clock.advance(1000);
+  const waitUntilIdle = (): Promise<void> => clock.advance(1000);
   let isLoaded = false;
   void store.load().then(() => {
     isLoaded = true;
   });
-  await rest();
+  await waitUntilIdle();
   assert.ok(isLoaded, 'an empty disk can be loaded');
   const expect = (failure: Error | null, acknowledge: () => void): void => {
     assert.equal(failure, null);
@@ -94,9 +97,9 @@ export async function recordScript(open: OpenStore, script: StoreScript): Promis
       store.saveSnapshot(meta, data, (failure) => expect(failure, acknowledge));
     },
     compact: (index) => store.compact(asLogIndex(index)),
-    rest,
+    waitUntilIdle,
   });
-  await rest();
+  await waitUntilIdle();
   points.push({ disk: disk.copy(), next: 'nothing', write: null, model: model.copy() });
   return points;
 }
@@ -141,13 +144,13 @@ async function problemAfterMoreWrites(
     command: `after the crash ${index}`,
     bytes: 1,
   });
-  const isCut = last > (loaded.snapshot?.meta.index ?? 0);
-  const from = isCut ? last : last + 1;
+  const shouldTruncate = last > (loaded.snapshot?.meta.index ?? 0);
+  const from = shouldTruncate ? last : last + 1;
   const writes: StoreWrite<string>[] = [
     { ...nothing, hardState: { currentTerm: term, votedFor: asNodeId('n2') } },
     {
       ...nothing,
-      truncateFrom: isCut ? asLogIndex(last) : null,
+      truncateFrom: shouldTruncate ? asLogIndex(last) : null,
       entries: [entry(from), entry(from + 1)],
     },
   ];
@@ -181,7 +184,7 @@ export function* disksAfter(
   };
   const length = write?.data.length ?? 0;
   yield { disk: crashed(nothingSurvives, length), what: `${next}: only what is durable` };
-  for (const bytes of lengthsOf(disk, write, everyBytes)) {
+  for (const bytes of tornLengthsOf(disk, write, everyBytes)) {
     yield { disk: crashed(allSurvives, bytes), what: `${next}: ${bytes} bytes of it` };
   }
   const { pendingNameChanges } = disk;
@@ -205,7 +208,11 @@ function writeTo(disk: SimulatedDisk, { file, data, position }: PendingWrite, by
  * The lengths at which to tear a write. For all-zero writes, only a few lengths are tried, because such writes mostly
  * overwrite other zeros or just change the file's length.
  */
-function lengthsOf(disk: SimulatedDisk, write: PendingWrite | null, everyBytes: number): number[] {
+function tornLengthsOf(
+  disk: SimulatedDisk,
+  write: PendingWrite | null,
+  everyBytes: number,
+): number[] {
   if (write === null) return [0];
   const { file, data, position } = write;
   const { length } = data;
@@ -229,7 +236,7 @@ export interface CrashSampling {
 /** @returns the number of crashes tested */
 export async function crashAtEveryByte(
   open: OpenStore,
-  points: readonly StorePoint[],
+  points: readonly StoreCrashPoint[],
   { everyBytes, continueEvery, crashesAgainEvery }: CrashSampling,
 ): Promise<number> {
   const random = createRandom(2);
@@ -275,19 +282,19 @@ async function crashAgain(
  */
 export async function killAtEveryPoint(
   open: OpenStore,
-  points: readonly StorePoint[],
+  points: readonly StoreCrashPoint[],
 ): Promise<number> {
   let kills = 0;
   for (const { disk, next, write, model } of points) {
     const length = write?.data.length ?? 0;
     for (const bytes of new Set([0, length >> 1, length])) {
-      const left = disk.copy();
-      left.faults = noFaults;
-      if (write !== null) writeTo(left, write, bytes);
+      const crashedDisk = disk.copy();
+      crashedDisk.faults = noFaults;
+      if (write !== null) writeTo(crashedDisk, write, bytes);
       const problem =
-        (await problemAfter(open, model, left.copy(), true)) ??
-        (await problemInStartAfterKill(open, model, left.copy())) ??
-        (await problemAfterPowerLoss(open, model, left));
+        (await problemAfter(open, model, crashedDisk.copy(), true)) ??
+        (await problemDuringRestart(open, model, crashedDisk.copy())) ??
+        (await problemAfterPowerLoss(open, model, crashedDisk));
       assert.equal(problem, null, `a kill before "${next}: ${bytes} bytes of it"`);
       kills++;
     }
@@ -296,16 +303,16 @@ export async function killAtEveryPoint(
 }
 
 /** Checks the store after a process kill, followed by a power failure during the next startup. */
-async function problemInStartAfterKill(
+async function problemDuringRestart(
   open: OpenStore,
   model: LogStoreModel<string>,
   disk: SimulatedDisk,
 ): Promise<string | null> {
   const points: CrashPoint[] = [];
   await open(recordDisk(disk, (point) => points.push(point))).load();
-  for (const { disk: left, next } of points) {
-    left.crash(nothingSurvives);
-    const problem = await problemAfter(open, model, left, false);
+  for (const { disk: crashedDisk, next } of points) {
+    crashedDisk.crash(nothingSurvives);
+    const problem = await problemAfter(open, model, crashedDisk, false);
     if (problem !== null) return `a power failure before "${next}": ${problem}`;
   }
   return null;
@@ -327,16 +334,16 @@ async function problemAfterPowerLoss(
 }
 
 /** The outcome of opening a store whose disk was corrupted after its last write. */
-export type DamageOutcome = 'refused' | 'unharmed' | 'forgetful' | 'wrong';
+export type CorruptionOutcome = 'refused' | 'unharmed' | 'forgetful' | 'wrong';
 
 /**
  * Corrupts the disk and classifies the outcome. `forgetful` means that the store silently returned an earlier state.
  */
-export async function damage(
+export async function corruptAndLoad(
   open: OpenStore,
-  points: readonly StorePoint[],
+  points: readonly StoreCrashPoint[],
   change: (disk: SimulatedDisk) => void,
-): Promise<DamageOutcome> {
+): Promise<CorruptionOutcome> {
   const disk = lastDisk(points);
   change(disk);
   let loaded: StoredState<string>;
@@ -345,14 +352,14 @@ export async function damage(
   } catch {
     return 'refused';
   }
-  const finds = (point: StorePoint | undefined): boolean =>
+  const matches = (point: StoreCrashPoint | undefined): boolean =>
     point?.model.checkLoaded(loaded).kind === 'held';
-  if (finds(points.at(-1))) return 'unharmed';
-  return points.some(finds) ? 'forgetful' : 'wrong';
+  if (matches(points.at(-1))) return 'unharmed';
+  return points.some(matches) ? 'forgetful' : 'wrong';
 }
 
 /** The disk after all writes are durable. */
-export function lastDisk(points: readonly StorePoint[]): SimulatedDisk {
+export function lastDisk(points: readonly StoreCrashPoint[]): SimulatedDisk {
   const disk = points.at(-1)?.disk.copy();
   assert.ok(disk !== undefined);
   disk.faults = noFaults;

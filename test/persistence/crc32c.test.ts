@@ -11,8 +11,8 @@ test('crc32c matches the test vectors of RFC 3720', () => {
 });
 
 /** The reference implementation: bitwise polynomial division. */
-function byBits(data: Uint8Array, before: number): number {
-  let crc = ~before;
+function bitwiseCrc32c(data: Uint8Array, initialCrc: number): number {
+  let crc = ~initialCrc;
   for (const byte of data) {
     crc ^= byte;
     for (let bit = 0; bit < 8; bit++) crc = crc & 1 ? (crc >>> 1) ^ 0x82f63b78 : crc >>> 1;
@@ -26,8 +26,11 @@ test('crc32c matches the bitwise reference for any length and offset', () => {
   for (const middle of [20, 1200, 3072, 2 * 1672, 1672 + 16_384, 1672 + 32_768, 100_000]) {
     for (let start = 0; start < 40; start++) {
       const end = start + (middle - 20 + start);
-      const before = Math.imul(start, 0x85ebca6b) >>> 0;
-      assert.equal(crc32c(data, start, end, before), byBits(data.subarray(start, end), before));
+      const initialCrc = Math.imul(start, 0x85ebca6b) >>> 0;
+      assert.equal(
+        crc32c(data, start, end, initialCrc),
+        bitwiseCrc32c(data.subarray(start, end), initialCrc),
+      );
     }
   }
 });

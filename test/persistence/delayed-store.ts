@@ -16,19 +16,19 @@ type Done = (failure: Error | null) => void;
 type Write = StoreWrite<string>;
 
 /** Chunks of an incomplete snapshot are volatile. Starting a snapshot with this dummy metadata discards them. */
-const forgetParts = { index: 1, term: 1, membership: { index: 0, membership: {} } };
+const dummyMeta = { index: 1, term: 1, membership: { index: 0, membership: {} } };
 
 export class Medium {
-  readonly kept: MemoryStore<string> = new MemoryStore();
+  readonly durable: MemoryStore<string> = new MemoryStore();
   isFailing = false;
   /** How many parts of the pending writes survive a crash. */
-  survivors = 0;
+  survivingParts = 0;
 
-  forget(): void {
-    const meta = forgetParts as unknown as SnapshotMeta;
+  discardPartialSnapshot(): void {
+    const meta = dummyMeta as unknown as SnapshotMeta;
     const snapshotChunk = { snapshot: meta, offset: 0, data: new Uint8Array(0), isLast: false };
     const nothing = { hardState: null, truncateFrom: null, entries: [] };
-    this.kept.write({ ...nothing, snapshotChunk }, () => {});
+    this.durable.write({ ...nothing, snapshotChunk }, () => {});
   }
 }
 
@@ -37,22 +37,22 @@ export class DelayedStore implements LogStore<string> {
   protected waiting: { readonly write: Write; readonly done: Done }[] = [];
   protected hasFailed = false;
   protected hasCrashed = false;
-  #isDue = false;
+  #isSyncScheduled = false;
 
   constructor(medium: Medium) {
     this.medium = medium;
   }
 
   load(): Promise<StoredState<string>> {
-    return this.medium.kept.load();
+    return this.medium.durable.load();
   }
 
   write(write: Write, done: Done): void {
     this.waiting.push({ write, done });
-    if (this.#isDue) return;
-    this.#isDue = true;
+    if (this.#isSyncScheduled) return;
+    this.#isSyncScheduled = true;
     setImmediate(() => {
-      this.#isDue = false;
+      this.#isSyncScheduled = false;
       if (!this.hasCrashed) this.sync();
     });
   }
@@ -66,36 +66,36 @@ export class DelayedStore implements LogStore<string> {
   }
 
   protected commit(write: Write): void {
-    this.medium.kept.write(write, () => {});
+    this.medium.durable.write(write, () => {});
   }
 
   saveSnapshot(meta: SnapshotMeta, data: Uint8Array, done: Done): void {
     setImmediate(() => {
       if (this.hasCrashed) return;
       if (this.medium.isFailing) return done(new Error('the medium fails'));
-      this.medium.kept.saveSnapshot(meta, data, done);
+      this.medium.durable.saveSnapshot(meta, data, done);
     });
   }
 
   readSnapshot(
     ...[index, offset, maxBytes, done]: Parameters<LogStore<string>['readSnapshot']>
   ): void {
-    this.medium.kept.readSnapshot(index, offset, maxBytes, (part) =>
+    this.medium.durable.readSnapshot(index, offset, maxBytes, (part) =>
       setImmediate(() => done(part)),
     );
   }
 
   compact(index: SnapshotMeta['index']): void {
-    this.medium.kept.compact(index);
+    this.medium.durable.compact(index);
   }
 
   /** Simulates a crash, in which only some parts of the pending writes reach the medium. */
   crash(): void {
     this.hasCrashed = true;
     const parts = this.waiting.splice(0).flatMap(({ write }) => partsOf(write));
-    for (const part of parts.slice(0, this.medium.survivors)) this.commit(part);
-    this.medium.survivors = (this.medium.survivors + 3) % 20;
-    this.medium.forget();
+    for (const part of parts.slice(0, this.medium.survivingParts)) this.commit(part);
+    this.medium.survivingParts = (this.medium.survivingParts + 3) % 20;
+    this.medium.discardPartialSnapshot();
   }
 }
 
@@ -112,7 +112,7 @@ export function delayedHarness(
       return store;
     },
     async close() {
-      medium.forget();
+      medium.discardPartialSnapshot();
     },
     async crash() {
       store?.crash();

@@ -37,18 +37,18 @@ function startedAt(pid: number | undefined): string {
   return `${boot}-${stat.slice(stat.lastIndexOf(')') + 2).split(' ')[19]}`;
 }
 
-const namespace = ['--pid', '--fork', '--kill-child', '--mount-proc'];
-const canUnshare = spawnSync('unshare', [...namespace, 'true']).status === 0;
+const unshareFlags = ['--pid', '--fork', '--kill-child', '--mount-proc'];
+const canUnshare = spawnSync('unshare', [...unshareFlags, 'true']).status === 0;
 
 /** Tries to acquire the lock as PID 1 of a new PID namespace, as in a container. */
 async function holdInNamespace(
   t: TestContext,
   path: string,
-): Promise<{ readonly child: ChildProcess; readonly said: string }> {
+): Promise<{ readonly child: ChildProcess; readonly output: string }> {
   const node = [process.execPath, '--input-type=module', '-e', holdingScript, path];
-  const child = spawn('unshare', [...namespace, ...node], { detached: true });
+  const child = spawn('unshare', [...unshareFlags, ...node], { detached: true });
   t.after(() => child.kill('SIGKILL'));
-  return { child, said: String((await once(child.stdout, 'data'))[0]) };
+  return { child, output: String((await once(child.stdout, 'data'))[0]) };
 }
 
 function lockFile(t: TestContext): string {
@@ -57,7 +57,7 @@ function lockFile(t: TestContext): string {
   return join(path, 'lock');
 }
 
-const isInUse = { name: 'StoreRefusal', problem: 'inUse' };
+const inUseError = { name: 'StoreRefusal', problem: 'inUse' };
 const lockModule = new URL('../../src/persistence/directory-lock.js', import.meta.url).href;
 const holdingScript = `
   const { DirectoryLock } = await import(${JSON.stringify(lockModule)});
@@ -72,7 +72,7 @@ test('acquiring a held directory lock fails with an error that names the holder'
   const path = lockFile(t);
   const first = await DirectoryLock.acquire(path, 'here');
   const message = new RegExp(`^here: directory is in use by process ${process.pid} \\(this one\\)`);
-  await assert.rejects(DirectoryLock.acquire(path, 'here'), { ...isInUse, message });
+  await assert.rejects(DirectoryLock.acquire(path, 'here'), { ...inUseError, message });
   await first.release();
   const third = await DirectoryLock.acquire(path, 'here');
   await third.release();
@@ -83,11 +83,11 @@ test('a killed process loses the directory lock, but a running or stopped one ke
   const path = lockFile(t);
   const child = spawn(process.execPath, ['--input-type=module', '-e', holdingScript, path]);
   t.after(() => child.kill('SIGKILL'));
-  const [said] = await once(child.stdout, 'data');
-  assert.equal(String(said), 'holds it\n');
+  const [output] = await once(child.stdout, 'data');
+  assert.equal(String(output), 'holds it\n');
   child.kill('SIGSTOP');
   const message = new RegExp(`in use by process ${child.pid}\\.`);
-  await assert.rejects(DirectoryLock.acquire(path, 'here'), { ...isInUse, message });
+  await assert.rejects(DirectoryLock.acquire(path, 'here'), { ...inUseError, message });
   child.kill('SIGKILL');
   await once(child, 'exit');
   const lock = await DirectoryLock.acquire(path, 'here');
@@ -100,8 +100,8 @@ test('a live process that failed to get the directory lock does not block later 
   const script = holdingScript.replace('process.exit(0)', 'setInterval(() => {}, 1000)');
   const child = spawn(process.execPath, ['--input-type=module', '-e', script, path]);
   t.after(() => child.kill('SIGKILL'));
-  const [said] = await once(child.stdout, 'data');
-  assert.match(String(said), new RegExp(`in use by process ${process.pid}`));
+  const [output] = await once(child.stdout, 'data');
+  assert.match(String(output), new RegExp(`in use by process ${process.pid}`));
   // A killed process leaves the lock file behind.
   copyFileSync(path, `${path}.copy`);
   await first.release();
@@ -114,7 +114,7 @@ test('the directory lock works even if the lock file ends with a truncated line'
   const path = lockFile(t);
   appendFileSync(path, '12');
   const lock = await DirectoryLock.acquire(path, 'here');
-  await assert.rejects(DirectoryLock.acquire(path, 'here'), isInUse);
+  await assert.rejects(DirectoryLock.acquire(path, 'here'), inUseError);
   await lock.release();
 });
 
@@ -136,7 +136,7 @@ test('a live process of an earlier version holds the directory lock without a so
   await once(child, 'spawn');
   appendFileSync(path, `\n${child.pid} ${startedAt(child.pid)} 1\n`);
   const message = new RegExp(`in use by process ${child.pid}\\.`);
-  await assert.rejects(DirectoryLock.acquire(path, 'here'), { ...isInUse, message });
+  await assert.rejects(DirectoryLock.acquire(path, 'here'), { ...inUseError, message });
   child.kill('SIGKILL');
   await once(child, 'exit');
   const lock = await DirectoryLock.acquire(path, 'here');
@@ -160,16 +160,22 @@ integrationTest(
   async (t) => {
     const path = lockFile(t);
     const first = await holdInNamespace(t, path);
-    assert.equal(first.said, 'holds it\n');
+    assert.equal(first.output, 'holds it\n');
     const message = /directory is in use by process 1 in another container\./;
-    await assert.rejects(DirectoryLock.acquire(path, 'here'), { ...isInUse, message });
+    await assert.rejects(DirectoryLock.acquire(path, 'here'), { ...inUseError, message });
     // Both processes have PID 1, each in its own namespace.
-    assert.match((await holdInNamespace(t, path)).said, /^here: directory is in use by process 1/);
+    assert.match(
+      (await holdInNamespace(t, path)).output,
+      /^here: directory is in use by process 1/,
+    );
     process.kill(-(first.child.pid ?? 0), 'SIGKILL');
     await once(first.child, 'close');
     const lock = await DirectoryLock.acquire(path, 'here');
     const second = await holdInNamespace(t, path);
-    assert.match(second.said, new RegExp(`in use by process ${process.pid} in another container`));
+    assert.match(
+      second.output,
+      new RegExp(`in use by process ${process.pid} in another container`),
+    );
     await lock.release();
     assert.deepEqual(readdirSync(dirname(path)), [], 'the lock file and socket are removed');
   },
@@ -203,7 +209,7 @@ test('the directory lock has a socket even if its path is too long for a socket 
   const lock = await DirectoryLock.acquire(path, 'here');
   assert.equal(readdirSync(dirname(path)).length, 2);
   assert.match(await acquireInThread(path), /in use by process/);
-  await assert.rejects(DirectoryLock.acquire(path, 'here'), isInUse);
+  await assert.rejects(DirectoryLock.acquire(path, 'here'), inUseError);
   await lock.release();
   assert.deepEqual(readdirSync(dirname(path)), []);
 });
@@ -216,7 +222,7 @@ test('the directory lock works on a file system without Unix sockets', async (t)
   });
   const lock = await DirectoryLock.acquire(path, 'here');
   assert.deepEqual(readdirSync(dirname(path)), ['lock']);
-  await assert.rejects(DirectoryLock.acquire(path, 'here'), isInUse);
+  await assert.rejects(DirectoryLock.acquire(path, 'here'), inUseError);
   await lock.release();
 });
 
@@ -253,12 +259,12 @@ test('one of several competing processes gets the directory lock, and the others
   t.after(() => {
     for (const child of children) child.kill('SIGKILL');
   });
-  const said = await Promise.all(
+  const output = await Promise.all(
     children.map(async ({ stdout }) => String((await once(stdout, 'data'))[0])),
   );
-  const winner = children[said.indexOf('holds it\n')];
-  assert.equal(said.filter((text) => text === 'holds it\n').length, 1, said.join(''));
-  for (const text of said) assert.match(text, new RegExp(`holds it|process ${winner?.pid}\\.`));
+  const winner = children[output.indexOf('holds it\n')];
+  assert.equal(output.filter((text) => text === 'holds it\n').length, 1, output.join(''));
+  for (const text of output) assert.match(text, new RegExp(`holds it|process ${winner?.pid}\\.`));
 });
 
 test('a deleted lock file is restored, unless another process has taken the lock', async (t) => {

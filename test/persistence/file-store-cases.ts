@@ -4,9 +4,9 @@ import assert from 'node:assert/strict';
 import { FileStore } from '../../src/persistence/file-store.ts';
 import { isDeep } from '../support/tiers.ts';
 import {
+  type CorruptionOutcome,
+  corruptAndLoad,
   crashAtEveryByte,
-  type DamageOutcome,
-  damage,
   killAtEveryPoint,
   lastDisk,
   type OpenStore,
@@ -60,15 +60,15 @@ export const fileStoreCases: readonly FileStoreCase[] = [
     rule: 'a bit flip in any FileStore file never loses data silently',
     async run() {
       const points = await recordScript(openFileStore, crashScript);
-      const outcomes = new Map<DamageOutcome, number>();
+      const outcomes = new Map<CorruptionOutcome, number>();
       for (const [name, { length }] of lastDisk(points).files) {
         for (let bit = 0; bit < 8 * length; bit += isDeep ? 1 : 11) {
-          const outcome = await damage(openFileStore, points, (disk) =>
+          const outcome = await corruptAndLoad(openFileStore, points, (disk) =>
             disk.files.get(name)?.flip(bit),
           );
           outcomes.set(outcome, (outcomes.get(outcome) ?? 0) + 1);
-          const isHonest = outcome === 'refused' || outcome === 'unharmed';
-          assert.ok(isHonest, `bit ${bit % 8} of byte ${bit >> 3} of ${name}: ${outcome}`);
+          const isSafe = outcome === 'refused' || outcome === 'unharmed';
+          assert.ok(isSafe, `bit ${bit % 8} of byte ${bit >> 3} of ${name}: ${outcome}`);
         }
       }
       assert.ok((outcomes.get('refused') ?? 0) > 500, 'the store refuses to load corrupt files');
@@ -81,7 +81,7 @@ export const fileStoreCases: readonly FileStoreCase[] = [
       const points = await recordScript(openFileStore, crashScript);
       for (const [name, { length }] of lastDisk(points).files) {
         for (let end = 0; end < length; end += isDeep ? 1 : 7) {
-          const outcome = await damage(openFileStore, points, (disk) =>
+          const outcome = await corruptAndLoad(openFileStore, points, (disk) =>
             disk.files.get(name)?.truncate(end),
           );
           assert.notEqual(outcome, 'wrong', `${name} ends at byte ${end}`);

@@ -39,10 +39,10 @@ const faultyDisks: { readonly [what: string]: (disk: Disk) => Partial<Disk> } = 
   }),
 };
 
-for (const [what, lie] of Object.entries(faultyDisks)) {
+for (const [what, overridesOf] of Object.entries(faultyDisks)) {
   test(`the crash tests detect a disk that ${what}`, async () => {
-    const deceived: OpenStore = (disk) => {
-      const honest: Disk = {
+    const openOnFaultyDisk: OpenStore = (disk) => {
+      const passThrough: Disk = {
         path: disk.path,
         acquire: () => disk.acquire(),
         release: () => disk.release(),
@@ -53,10 +53,10 @@ for (const [what, lie] of Object.entries(faultyDisks)) {
         remove: (name) => disk.remove(name),
         syncNames: () => disk.syncNames(),
       };
-      return openFileStore({ ...honest, ...lie(disk) });
+      return openFileStore({ ...passThrough, ...overridesOf(disk) });
     };
-    const points = await recordScript(deceived, crashScript);
+    const points = await recordScript(openOnFaultyDisk, crashScript);
     const sampling = { everyBytes: 1, continueEvery: 5, crashesAgainEvery: 997 };
-    await assert.rejects(crashAtEveryByte(deceived, points, sampling), /a crash before/);
+    await assert.rejects(crashAtEveryByte(openOnFaultyDisk, points, sampling), /a crash before/);
   });
 }

@@ -48,11 +48,11 @@ class Incarnation {
     this.#write({ hardState });
   }
 
-  do(): void {
-    const draw = nextFraction(this.#random);
-    if (draw < 0.6) return this.#append();
-    if (draw < 0.75) return this.#truncate();
-    if (draw < 0.9) return this.#save();
+  step(): void {
+    const roll = nextFraction(this.#random);
+    if (roll < 0.6) return this.#append();
+    if (roll < 0.75) return this.#truncate();
+    if (roll < 0.9) return this.#save();
     this.#install();
   }
 
@@ -124,35 +124,35 @@ async function runSeed(seed: number, faults: Partial<FileFaults>) {
     onTurn() {},
   });
   for (let number = 0; number < 6; number++) {
-    let [actions, isOver] = [nextInteger(random, 0, 200), false];
+    let [actions, hasCrashed] = [nextInteger(random, 0, 200), false];
     const crash = (): void => {
-      isOver = true;
+      hasCrashed = true;
       store.crash();
     };
-    const acts = (): boolean => {
-      if (isOver || actions-- > 0) return !isOver;
+    const mayContinue = (): boolean => {
+      if (hasCrashed || actions-- > 0) return !hasCrashed;
       crash();
       return false;
     };
-    let life: Incarnation | null = null;
-    void store.load(acts).then(
+    let incarnation: Incarnation | null = null;
+    void store.load(mayContinue).then(
       (state) => {
-        life = new Incarnation(store, random, state);
+        incarnation = new Incarnation(store, random, state);
       },
       () => {},
     );
-    for (let step = 0; step < 40 && !isOver; step++) {
+    for (let step = 0; step < 40 && !hasCrashed; step++) {
       // Some operations are issued concurrently.
       if (step === 0 || nextFraction(random) < 0.5) await clock.advance(30);
-      if (life === null || isOver) continue;
-      const { hasFailed }: Incarnation = life;
+      if (incarnation === null || hasCrashed) continue;
+      const { hasFailed }: Incarnation = incarnation;
       if (hasFailed) break;
-      (life as Incarnation).do();
+      (incarnation as Incarnation).step();
     }
-    const { acknowledged: more = 0, hasFailed = false }: Partial<Incarnation> = life ?? {};
+    const { acknowledged: more = 0, hasFailed = false }: Partial<Incarnation> = incarnation ?? {};
     acknowledged += more;
     if (hasFailed) failures++;
-    if (!isOver) crash();
+    if (!hasCrashed) crash();
   }
   return { complaints, acknowledged, failures };
 }

@@ -118,11 +118,11 @@ test('a write that arrives during an fsync waits for the next fsync', async () =
 
 test('a replaced snapshot is removed only after its reads have finished', async () => {
   const steps: string[] = [];
-  let letRead: () => void = () => {};
-  const isLetRead = new Promise<void>((resolve) => {
-    letRead = resolve;
+  let allowRead: () => void = () => {};
+  const readAllowed = new Promise<void>((resolve) => {
+    allowRead = resolve;
   });
-  const { store, append, save } = await openStore(({ next }) => steps.push(next), isLetRead);
+  const { store, append, save } = await openStore(({ next }) => steps.push(next), readAllowed);
   await append(1);
   await save(1);
   const read = new Promise((done) => store.readSnapshot(asLogIndex(1), 0, 3, done));
@@ -131,7 +131,7 @@ test('a replaced snapshot is removed only after its reads have finished', async 
   const failure = await new Promise((done) => store.write({ ...nothing, snapshotChunk }, done));
   assert.equal(failure, null);
   await settled();
-  letRead();
+  allowRead();
   assert.deepEqual(await read, { data: text('a s'), isLast: false });
   await settled();
   assert.ok(steps.includes('remove 0000000001.snapshot'));
@@ -140,27 +140,27 @@ test('a replaced snapshot is removed only after its reads have finished', async 
 test('after a process kill, FileStore fsyncs the directory before it continues', async () => {
   const clock = new VirtualClock();
   const disk = new SimulatedDisk({ clock, random: createRandom(1), faults: noFaults });
-  const left: SimulatedDisk[] = [];
+  const crashedDisks: SimulatedDisk[] = [];
   const options = { node: 'n1', format: textFormat, segmentBytes: 1200 };
   const first = new FileStore<string>({
     ...options,
     disk: recordDisk(disk, ({ disk: before, next }) => {
-      if (next === 'sync names' && before.files.has('store.json')) left.push(before);
+      if (next === 'sync names' && before.files.has('store.json')) crashedDisks.push(before);
     }),
   });
   await first.load();
-  const [justNamed] = left;
-  assert.ok(justNamed !== undefined);
+  const [afterRename] = crashedDisks;
+  assert.ok(afterRename !== undefined);
   const until = async (action: Promise<unknown>): Promise<void> => {
-    let isOver = false;
+    let isDone = false;
     void action.then(() => {
-      isOver = true;
+      isDone = true;
     });
-    for (await settled(); !isOver; await settled()) assert.ok(clock.runNext(1000));
+    for (await settled(); !isDone; await settled()) assert.ok(clock.runNext(1000));
   };
   // The next segment is being preallocated meanwhile, which also syncs the directory at some point.
   for (let attempt = 0; attempt < 8; attempt++) {
-    const killed: SimulatedDisk = justNamed.copy();
+    const killed: SimulatedDisk = afterRename.copy();
     killed.faults = { ...noFaults, diskMs: 10 };
     const second = new FileStore<string>({ ...options, disk: mountDisk(killed) });
     await until(second.load());

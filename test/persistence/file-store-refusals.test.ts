@@ -37,11 +37,11 @@ function storeOn(
 }
 
 /** A disk on which commands were written, one after the other. */
-async function diskWith(...texts: readonly string[]): Promise<SimulatedDisk> {
+async function diskWith(...commands: readonly string[]): Promise<SimulatedDisk> {
   const disk = newDisk();
   const store = storeOn(disk);
   await store.load();
-  for (const [at, content] of texts.entries()) {
+  for (const [at, content] of commands.entries()) {
     const nothing = { hardState: null, snapshotChunk: null, truncateFrom: null };
     const entries = [command(at + 1, 1, content)];
     const failure = await new Promise((done) => store.write({ ...nothing, entries }, done));
@@ -76,9 +76,9 @@ test('a zeroed sector counts as corruption, not as a torn write, if later writes
 });
 
 test('the WAL checksum chain detects a segment copied from a diverged copy of the store', async () => {
-  const texts = Array.from({ length: 30 }, (_, at) => `command ${at} ${'x'.repeat(250)}`);
-  const disk = await diskWith(...texts);
-  const [first = '', ...others] = texts;
+  const commands = Array.from({ length: 30 }, (_, at) => `command ${at} ${'x'.repeat(250)}`);
+  const disk = await diskWith(...commands);
+  const [first = '', ...others] = commands;
   const other = await diskWith(first.replaceAll('x', 'y'), ...others);
   // Simulate restoring a segment from a backup. Its records have the same sequence numbers and contents.
   overwrite(disk, '0000000002.wal', contentOf(other, '0000000002.wal'));
@@ -114,15 +114,15 @@ test('a store that has lost its identity file is not reinitialized', async () =>
 for (const code of ['EMFILE', 'EACCES']) {
   test(`a snapshot that fails to open with ${code} is neither reported as corrupt nor dropped by a repair`, async () => {
     const disk = new MemoryDisk();
-    const writing = await RecordingWriter.begin(disk, 4096);
-    await writing.entries(1, 3, 1);
-    await writing.snapshot(2, 1);
-    await writing.end();
-    const refusal = Object.assign(new Error(code), { code, syscall: 'open' });
+    const writer = await RecordingWriter.begin(disk, 4096);
+    await writer.entries(1, 3, 1);
+    await writer.snapshot(2, 1);
+    await writer.end();
+    const openError = Object.assign(new Error(code), { code, syscall: 'open' });
     const read = disk.read.bind(disk);
     disk.read = (name, ...where) =>
-      name.endsWith('.snapshot') ? Promise.reject(refusal) : read(name, ...where);
-    await assert.rejects(storeInMemory(disk).load(), refusal);
-    await assert.rejects(planRepair(disk), refusal);
+      name.endsWith('.snapshot') ? Promise.reject(openError) : read(name, ...where);
+    await assert.rejects(storeInMemory(disk).load(), openError);
+    await assert.rejects(planRepair(disk), openError);
   });
 }

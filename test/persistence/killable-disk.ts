@@ -17,7 +17,7 @@ export interface KillableDisk {
 const never = new Promise<never>(() => {});
 
 export function killableDisk(inner: Disk): KillableDisk {
-  const underWay = new Set<Promise<unknown>>();
+  const inFlight = new Set<Promise<unknown>>();
   let isKilled = false;
 
   const attempt = <Result>(isChange: boolean, action: () => Promise<Result>): Promise<Result> => {
@@ -28,8 +28,8 @@ export function killableDisk(inner: Disk): KillableDisk {
       () => {},
       () => {},
     );
-    underWay.add(settled);
-    void settled.then(() => underWay.delete(settled));
+    inFlight.add(settled);
+    void settled.then(() => inFlight.delete(settled));
     return result.then(
       (value) => (isKilled ? never : value),
       (error) => (isKilled ? never : Promise.reject(error)),
@@ -53,7 +53,7 @@ export function killableDisk(inner: Disk): KillableDisk {
     isFailing: false,
     async kill() {
       isKilled = true;
-      while (underWay.size > 0) await Promise.all(underWay);
+      while (inFlight.size > 0) await Promise.all(inFlight);
       await inner.release();
     },
     disk: {

@@ -21,21 +21,21 @@ for (const [name, writeTo] of Object.entries(writers)) {
   test(`${name} is fsynced incrementally while it is written`, async (t) => {
     const disk = new MemoryDisk();
     const open = disk.open.bind(disk);
-    const parts = [0];
+    const syncSizes = [0];
     t.mock.method(disk, 'open', async (path: string) => {
       const file = await open(path);
       const [write, sync] = [file.write.bind(file), file.sync.bind(file)];
       file.write = (data, position) => {
-        parts.push((parts.pop() ?? 0) + data.length);
+        syncSizes.push((syncSizes.pop() ?? 0) + data.length);
         return write(data, position);
       };
       file.sync = () => {
-        parts.push(0);
+        syncSizes.push(0);
         return sync();
       };
       return file;
     });
     await writeTo(disk);
-    assert.ok(parts.length > 6 && Math.max(...parts) < 1.5 * bytesPerSync, `${parts}`);
+    assert.ok(syncSizes.length > 6 && Math.max(...syncSizes) < 1.5 * bytesPerSync, `${syncSizes}`);
   });
 }

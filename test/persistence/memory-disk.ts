@@ -47,7 +47,7 @@ export class MemoryDisk implements Disk {
       bytes.set(data, position);
       this.files.set(name, bytes);
     };
-    const file = this.#begin();
+    const file = this.#trackHandle();
     return {
       persist(data, position, done) {
         write(data, position);
@@ -62,7 +62,7 @@ export class MemoryDisk implements Disk {
   /** As in a file system, an open file can still be read when it is removed. */
   async openToRead(name: string): Promise<ReadableFile> {
     const bytes = this.#get(name);
-    const file = this.#begin();
+    const file = this.#trackHandle();
     return {
       async read(offset, length, into = Buffer.alloc(length)) {
         file.check();
@@ -70,15 +70,16 @@ export class MemoryDisk implements Disk {
       },
       // Simulate page cache misses: some reads cannot complete synchronously.
       readAtOnce: (offset, length, into) => {
-        const isQuick = ++this.#reads % 3 !== 0 && file.isOpen() && offset + length <= bytes.length;
-        return isQuick ? into.subarray(0, bytes.copy(into, 0, offset, offset + length)) : null;
+        const isCached =
+          ++this.#reads % 3 !== 0 && file.isOpen() && offset + length <= bytes.length;
+        return isCached ? into.subarray(0, bytes.copy(into, 0, offset, offset + length)) : null;
       },
       close: async () => file.end(),
     };
   }
 
   /** Tracks a newly opened file handle. */
-  #begin(): { isOpen(): boolean; check(): void; end(): void } {
+  #trackHandle(): { isOpen(): boolean; check(): void; end(): void } {
     let isOpen = true;
     this.openFiles++;
     const check = (): void => {

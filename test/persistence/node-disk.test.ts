@@ -27,7 +27,7 @@ function directory(t: TestContext): string {
 }
 
 /** A file on a fast disk, so that both the synchronous and the thread pool path are used. */
-async function quickFile(
+async function openFastFile(
   t: TestContext,
 ): Promise<{ readonly file: DiskFile; readonly path: string }> {
   t.mock.method(performance, 'now', () => 0);
@@ -42,7 +42,7 @@ function persist(file: DiskFile, data: string, position: number): Promise<Error 
 }
 
 test('nodeDisk continues after a short write', async (t) => {
-  const { file, path } = await quickFile(t);
+  const { file, path } = await openFastFile(t);
   const { write, writeSync } = fs;
   type Done = (failure: Error | null, count: number) => void;
   const asynchronous = t.mock.method(fs, 'write', ((
@@ -62,7 +62,7 @@ test('nodeDisk splits reads and writes that exceed the size limit of Node.js', a
   // The array is never touched, so it takes no memory.
   const large = new Uint8Array(2 ** 31 + 10);
   const counts: number[] = [];
-  const { file, path } = await quickFile(t);
+  const { file, path } = await openFastFile(t);
   // The verification after a write reads its last bytes.
   fs.truncateSync(path, large.length);
   for (const name of ['write', 'read'] as const) {
@@ -110,7 +110,7 @@ test('an unsupported directory fsync fails with an error that gives the path and
 });
 
 test('nodeDisk fails instead of retrying when a write makes no progress', async (t) => {
-  const { file } = await quickFile(t);
+  const { file } = await openFastFile(t);
   type Done = (failure: Error | null, count: number) => void;
   t.mock.method(fs, 'write', ((...request: readonly unknown[]) =>
     (request.at(-1) as Done)(null, 0)) as never);
@@ -118,13 +118,16 @@ test('nodeDisk fails instead of retrying when a write makes no progress', async 
 });
 
 test('nodeDisk fsyncs every write, on the main thread or in the thread pool', async (t) => {
-  const { file } = await quickFile(t);
+  const { file } = await openFastFile(t);
   const asynchronous = t.mock.method(fs, 'fdatasync');
   const synchronous = t.mock.method(fs, 'fdatasyncSync');
   for (let at = 0; at < manyWrites; at++) assert.equal(await persist(file, 'a', at), null);
-  const [later, now] = [asynchronous.mock.callCount(), synchronous.mock.callCount()];
-  assert.ok(later > 0 && now > 0, `${later} asynchronous and ${now} synchronous fsyncs`);
-  assert.equal(later + now, manyWrites);
+  const [asyncCount, syncCount] = [asynchronous.mock.callCount(), synchronous.mock.callCount()];
+  assert.ok(
+    asyncCount > 0 && syncCount > 0,
+    `${asyncCount} asynchronous and ${syncCount} synchronous fsyncs`,
+  );
+  assert.equal(asyncCount + syncCount, manyWrites);
 });
 
 test('closing a file twice does not close another file that reuses its descriptor', async (t) => {
@@ -156,11 +159,11 @@ test('with neverWaits, nodeDisk uses O_DSYNC on file systems where that is safe'
     flags.length = 0;
     const file = await nodeDisk(path, observer, { neverWaits: true }).open('a file');
     t.after(() => file.close());
-    const isOneCall = flags.some((each) => (each & fs.constants.O_DSYNC) !== 0);
-    assert.equal(isOneCall, type === 0xef53);
+    const usesDsync = flags.some((each) => (each & fs.constants.O_DSYNC) !== 0);
+    assert.equal(usesDsync, type === 0xef53);
     const before = syncs.mock.callCount();
     for (let at = 0; at < manyWrites; at++) assert.equal(await persist(file, 'abc', 3 * at), null);
-    assert.equal(syncs.mock.callCount() - before, isOneCall ? 0 : manyWrites);
+    assert.equal(syncs.mock.callCount() - before, usesDsync ? 0 : manyWrites);
     assert.equal(readFileSync(join(path, 'a file'), 'latin1'), 'abc'.repeat(manyWrites));
   }
   assert.equal(inThisThread.mock.callCount(), 0);
@@ -168,7 +171,7 @@ test('with neverWaits, nodeDisk uses O_DSYNC on file systems where that is safe'
 });
 
 test('nodeDisk does not retry a failed fsync', async (t) => {
-  const { file } = await quickFile(t);
+  const { file } = await openFastFile(t);
   const failure = new Error('EIO: i/o error');
   type Done = (failure: Error | null) => void;
   const fails = t.mock.method(fs, 'fdatasync', ((_fd: number, done: Done) => {

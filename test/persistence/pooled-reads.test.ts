@@ -47,16 +47,16 @@ test('reads that spread over 10 GB cause little read-ahead', async () => {
 
 test('pooled reads queue in order for one of 16 slots, and a failed read frees its slot', async () => {
   const reads = new PooledReads();
-  const begun: number[] = [];
-  let [running, most] = [0, 0];
+  const started: number[] = [];
+  let [running, maxRunning] = [0, 0];
   const read: Read = async (offset) => {
-    begun.push(offset);
-    most = Math.max(most, ++running);
+    started.push(offset);
+    maxRunning = Math.max(maxRunning, ++running);
     await setImmediate();
     running--;
     throw new Error('EIO');
   };
   const offsets = Array.from({ length: 100 }, (_, at) => at * regionBytes);
   await Promise.all(offsets.map((at) => assert.rejects(reads.run(read, at, blockBytes), /EIO/)));
-  assert.deepEqual([most, begun], [16, offsets]);
+  assert.deepEqual([maxRunning, started], [16, offsets]);
 });

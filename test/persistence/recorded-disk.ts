@@ -21,7 +21,7 @@ export interface CrashPoint {
 }
 
 export function recordDisk(disk: SimulatedDisk, onPoint: (point: CrashPoint) => void): Disk {
-  const note = (next: string, write: PendingWrite | null = null): void => {
+  const record = (next: string, write: PendingWrite | null = null): void => {
     onPoint({ disk: disk.copy(), next, write });
   };
   const inner = mountDisk(disk);
@@ -32,20 +32,20 @@ export function recordDisk(disk: SimulatedDisk, onPoint: (point: CrashPoint) => 
     list: () => inner.list(),
     read: (...where) => inner.read(...where),
     async open(name) {
-      note(`open ${name}`);
-      return recordFile(name, await inner.open(name), note);
+      record(`open ${name}`);
+      return recordFile(name, await inner.open(name), record);
     },
     rename(from, to) {
-      note(`rename ${from} to ${to}`);
+      record(`rename ${from} to ${to}`);
       return inner.rename(from, to);
     },
     remove(name) {
-      note(`remove ${name}`);
+      record(`remove ${name}`);
       return inner.remove(name);
     },
     syncNames() {
-      note('sync names');
-      return inner.syncNames().then(() => note('names are synced'));
+      record('sync names');
+      return inner.syncNames().then(() => record('names are synced'));
     },
   };
 }
@@ -53,29 +53,29 @@ export function recordDisk(disk: SimulatedDisk, onPoint: (point: CrashPoint) => 
 function recordFile(
   name: string,
   file: DiskFile,
-  note: (next: string, write: PendingWrite | null) => void,
+  record: (next: string, write: PendingWrite | null) => void,
 ): DiskFile {
-  const noteWrite = (data: Uint8Array, position: number): void =>
-    note(`write ${data.length} bytes of ${name} from ${position}`, {
+  const recordWrite = (data: Uint8Array, position: number): void =>
+    record(`write ${data.length} bytes of ${name} from ${position}`, {
       file: name,
       data: new Uint8Array(data),
       position,
     });
   return {
     persist(data, position, done) {
-      noteWrite(data, position);
+      recordWrite(data, position);
       file.persist(data, position, (failure) => {
-        note(`${name} has persisted ${data.length} bytes from ${position}`, null);
+        record(`${name} has persisted ${data.length} bytes from ${position}`, null);
         done(failure);
       });
     },
     write(data, position) {
-      noteWrite(data, position);
+      recordWrite(data, position);
       return file.write(data, position);
     },
     sync() {
-      note(`sync ${name}`, null);
-      return file.sync().then(() => note(`${name} is synced`, null));
+      record(`sync ${name}`, null);
+      return file.sync().then(() => record(`${name} is synced`, null));
     },
     close: () => file.close(),
   };

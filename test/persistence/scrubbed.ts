@@ -3,7 +3,7 @@
 import { damageOf, type ScrubStep } from '../../src/persistence/file-damage.ts';
 
 /** Runs a whole scrub, and summarizes the result as `intact`, `damaged FILE` or `repaired FILE`. */
-export async function scrubbed(steps: AsyncIterable<ScrubStep>): Promise<string> {
+export async function runScrub(steps: AsyncIterable<ScrubStep>): Promise<string> {
   const nameIn = (where: string): string => /([^/]+?)(, byte \d+)?$/.exec(where)?.[1] ?? where;
   let result = 'intact';
   try {
@@ -19,7 +19,10 @@ export async function scrubbed(steps: AsyncIterable<ScrubStep>): Promise<string>
 }
 
 /** Yields corrupted variants of a file, each with a description. Null means that the file is deleted. */
-export function* damagesOf(bytes: Buffer, every = 1): Iterable<readonly [string, Buffer | null]> {
+export function* corruptionsOf(
+  bytes: Buffer,
+  every = 1,
+): Iterable<readonly [string, Buffer | null]> {
   yield ['missing', null];
   for (let at = 0; at < bytes.length; at += every) {
     yield [`cut at ${at}`, bytes.subarray(0, at)];

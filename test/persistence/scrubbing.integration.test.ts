@@ -4,19 +4,19 @@ import { setImmediate } from 'node:timers/promises';
 import type { FileStore } from '../../src/persistence/index.ts';
 import { asLogIndex } from '../../src/raft/index.ts';
 import { MemoryDisk } from './memory-disk.ts';
-import { damagesOf, scrubbed, systemError } from './scrubbed.ts';
+import { corruptionsOf, runScrub, systemError } from './scrubbed.ts';
 import { persist } from './text-commands.ts';
 import { entry, metaAt, storeOn } from './written-store.ts';
 
 /** A disk whose open files see later writes, and whose reads all pass through `read`. */
-const diskByNames = (): MemoryDisk =>
+const diskWithoutReadHandles = (): MemoryDisk =>
   Object.assign(new MemoryDisk(), { openToRead: undefined }) as never;
 
 const snapshot = (store: FileStore<string>, index: number): Promise<unknown> =>
   new Promise((done) => store.saveSnapshot(metaAt(index, 1), Buffer.alloc(300, index), done));
 
 /** An open store with several full segments, an active segment, a preallocated segment and a snapshot. */
-async function usedStore(disk: MemoryDisk): Promise<FileStore<string>> {
+async function openPopulatedStore(disk: MemoryDisk): Promise<FileStore<string>> {
   const store = storeOn(disk, 600);
   await store.load();
   for (let index = 1; index <= 12; index++) await persist(store, { entries: [entry(index, 1)] });
@@ -27,46 +27,46 @@ async function usedStore(disk: MemoryDisk): Promise<FileStore<string>> {
 
 for (const stepBytes of [97, 4096]) {
   test(`a scrub with ${stepBytes}-byte steps detects every modified, truncated or missing file`, async () => {
-    const disk = diskByNames();
-    const store = await usedStore(disk);
+    const disk = diskWithoutReadHandles();
+    const store = await openPopulatedStore(disk);
     assert.ok(disk.files.size >= 5);
     for (const [name, bytes] of disk.copy().files) {
       const expected = `${name === 'store.json' ? 'repaired' : 'damaged'} ${name}`;
-      for (const [way, damaged] of damagesOf(bytes, stepBytes < 100 ? 5 : 1)) {
+      for (const [description, damaged] of corruptionsOf(bytes, stepBytes < 100 ? 5 : 1)) {
         if (damaged === null) disk.files.delete(name);
         else disk.files.set(name, damaged);
-        assert.equal(await scrubbed(store.scrub(stepBytes)), expected, way);
+        assert.equal(await runScrub(store.scrub(stepBytes)), expected, description);
         if (name === 'store.json') assert.deepEqual(disk.files.get(name), bytes);
         disk.files.set(name, bytes);
       }
     }
-    assert.equal(await scrubbed(store.scrub(stepBytes)), 'intact');
+    assert.equal(await runScrub(store.scrub(stepBytes)), 'intact');
   });
 }
 
 test('the scrub detects a stale copy of the current segment', async () => {
-  const disk = diskByNames();
+  const disk = diskWithoutReadHandles();
   const store = storeOn(disk);
   await store.load();
   const earlier = disk.copy().files.get('0000000001.wal') as Buffer;
   await persist(store, { entries: [entry(1, 1)] });
   disk.files.set('0000000001.wal', earlier);
-  assert.equal(await scrubbed(store.scrub(4096)), 'damaged 0000000001.wal');
+  assert.equal(await runScrub(store.scrub(4096)), 'damaged 0000000001.wal');
 });
 
 test('the scrub checks a replaced snapshot while a restore has it open', async () => {
-  const disk = diskByNames();
-  const store = await usedStore(disk);
+  const disk = diskWithoutReadHandles();
+  const store = await openPopulatedStore(disk);
   const held = await store.openSnapshot(asLogIndex(3));
   await snapshot(store, 12);
   disk.files.set('0000000001.snapshot', Buffer.from('rot'));
-  assert.equal(await scrubbed(store.scrub(4096)), 'damaged 0000000001.snapshot');
+  assert.equal(await runScrub(store.scrub(4096)), 'damaged 0000000001.snapshot');
   held?.close();
-  assert.equal(await scrubbed(store.scrub(4096)), 'intact');
+  assert.equal(await runScrub(store.scrub(4096)), 'intact');
 });
 
 test('concurrent writes, snapshots and compactions cause no false alarm in the scrub', async () => {
-  const disk = diskByNames();
+  const disk = diskWithoutReadHandles();
   const read = disk.read.bind(disk);
   let reads = 0;
   disk.read = async (...where) => {
@@ -78,7 +78,7 @@ test('concurrent writes, snapshots and compactions cause no false alarm in the s
   let isWriting = true;
   const results = new Set<string>();
   const scrubs = [40, 300, 4096].map(async (stepBytes) => {
-    while (isWriting) results.add(await scrubbed(store.scrub(stepBytes)));
+    while (isWriting) results.add(await runScrub(store.scrub(stepBytes)));
   });
   for (let index = 1; index <= 1500; index++) {
     const command = 'x'.repeat(index % 13 === 0 ? 900 : 1);
@@ -94,8 +94,8 @@ test('concurrent writes, snapshots and compactions cause no false alarm in the s
 });
 
 test('a missing obsolete segment does not stop the removal of later ones', async () => {
-  const disk = diskByNames();
-  const store = await usedStore(disk);
+  const disk = diskWithoutReadHandles();
+  const store = await openPopulatedStore(disk);
   await snapshot(store, 12);
   assert.ok(disk.files.delete('0000000001.wal') && disk.files.has('0000000002.wal'));
   store.compact(asLogIndex(12));
@@ -104,7 +104,7 @@ test('a missing obsolete segment does not stop the removal of later ones', async
 });
 
 test('the scrub accepts a segment whose preallocation was cut short by a full disk', async () => {
-  const disk = diskByNames();
+  const disk = diskWithoutReadHandles();
   const open = disk.open.bind(disk);
   disk.open = async (name) => ({
     ...(await open(name)),
@@ -114,23 +114,26 @@ test('the scrub accepts a segment whose preallocation was cut short by a full di
   await store.load();
   await setImmediate();
   assert.equal(disk.files.get('0000000002.wal')?.length, 0);
-  assert.equal(await scrubbed(store.scrub(4096)), 'intact');
+  assert.equal(await runScrub(store.scrub(4096)), 'intact');
 });
 
 test('the scrub retries a single EIO, and does not report I/O, limit or permission errors as corruption', async () => {
-  const disk = diskByNames();
-  const store = await usedStore(disk);
+  const disk = diskWithoutReadHandles();
+  const store = await openPopulatedStore(disk);
   const read = disk.read.bind(disk);
-  const failing = (file: string, code: string, times: number): Promise<string> => {
-    let left = times;
+  const scrubWithErrors = (file: string, code: string, times: number): Promise<string> => {
+    let remaining = times;
     disk.read = (name, ...part) =>
-      name === file && left-- > 0 ? Promise.reject(systemError(code)) : read(name, ...part);
-    return scrubbed(store.scrub(4096));
+      name === file && remaining-- > 0 ? Promise.reject(systemError(code)) : read(name, ...part);
+    return runScrub(store.scrub(4096));
   };
   for (const file of ['0000000001.wal', '0000000001.snapshot']) {
-    assert.equal(await failing(file, 'EIO', 1), 'intact');
-    await assert.rejects(failing(file, 'EIO', 100), { code: 'EIO', path: `/data/n1/${file}` });
+    assert.equal(await scrubWithErrors(file, 'EIO', 1), 'intact');
+    await assert.rejects(scrubWithErrors(file, 'EIO', 100), {
+      code: 'EIO',
+      path: `/data/n1/${file}`,
+    });
     for (const code of ['EMFILE', 'EACCES'])
-      await assert.rejects(failing(file, code, 100), { code });
+      await assert.rejects(scrubWithErrors(file, code, 100), { code });
   }
 });

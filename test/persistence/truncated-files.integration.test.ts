@@ -10,17 +10,17 @@ import { MemoryDisk } from './memory-disk.ts';
 import { systemError } from './scrubbed.ts';
 import { RecordingWriter, storeOn, vote } from './written-store.ts';
 
-async function written(): Promise<MemoryDisk> {
+async function writeStore(): Promise<MemoryDisk> {
   const disk = new MemoryDisk();
-  const writing = await RecordingWriter.begin(disk, 600);
-  await writing.write({ hardState: vote(1, 'n1') });
-  await writing.entries(1, 14, 1);
-  await writing.end();
+  const writer = await RecordingWriter.begin(disk, 600);
+  await writer.write({ hardState: vote(1, 'n1') });
+  await writer.entries(1, 14, 1);
+  await writer.end();
   return disk;
 }
 
 /** The damaged file's name, or null if the store opens with all entries. */
-async function damagedIn(disk: MemoryDisk): Promise<string | null> {
+async function findCorruptFile(disk: MemoryDisk): Promise<string | null> {
   try {
     assert.equal((await storeOn(disk.copy(), 600).load()).entries.length, 14);
     return null;
@@ -32,7 +32,7 @@ async function damagedIn(disk: MemoryDisk): Promise<string | null> {
 }
 
 test('a truncated or missing segment never loses entries silently, and a repair recovers the rest', async () => {
-  const whole = await written();
+  const whole = await writeStore();
   const segments = [...whole.files].filter(([name]) => name.endsWith('.wal'));
   assert.ok(segments.length >= 3);
   for (const [name, bytes] of segments) {
@@ -40,7 +40,7 @@ test('a truncated or missing segment never loses entries silently, and a repair 
       const disk = whole.copy();
       if (length < 0) disk.files.delete(name);
       else disk.files.set(name, bytes.subarray(0, length));
-      const damaged = await damagedIn(disk);
+      const damaged = await findCorruptFile(disk);
       if (damaged === null) continue;
       assert.equal(damaged, name, `cut at ${length}`);
       if (length % 10 > 0) continue;
@@ -54,7 +54,7 @@ test('a truncated or missing segment never loses entries silently, and a repair 
 
 test('the first record of a segment stores the length of its file', async () => {
   const starts: unknown[] = [];
-  await examineStore(await written(), (record) => {
+  await examineStore(await writeStore(), (record) => {
     if (record.kind === 'segmentStart') starts.push(record.start.fileBytes);
   });
   assert.deepEqual(new Set(starts), new Set([600]));
@@ -64,12 +64,12 @@ test('if the only WAL segment with data is missing, the error names it, not the 
   const disk = new MemoryDisk();
   await (await RecordingWriter.begin(disk, 600)).end();
   disk.files.delete('0000000001.wal');
-  assert.equal(await damagedIn(disk), '0000000001.wal');
+  assert.equal(await findCorruptFile(disk), '0000000001.wal');
 });
 
 test('a read error names the file and is not reported as corruption', async () => {
   for (const file of ['store.json', '0000000002.wal']) {
-    const disk = await written();
+    const disk = await writeStore();
     const read = disk.read.bind(disk);
     disk.read = (name, ...part) =>
       name === file ? Promise.reject(systemError('EIO')) : read(name, ...part);

@@ -53,15 +53,15 @@ export class RecordingWriter {
   static async begin(disk: MemoryDisk, segmentBytes: number): Promise<RecordingWriter> {
     const store = storeOn(disk, segmentBytes);
     await store.load();
-    const writing = new RecordingWriter(store);
-    await writing.#note();
-    return writing;
+    const writer = new RecordingWriter(store);
+    await writer.#recordState();
+    return writer;
   }
 
   async write(write: Partial<StoreWrite<string>>): Promise<void> {
-    await done((callback) => this.#store.write({ ...nothing, ...write }, callback));
-    await done((callback) => this.#memory.write({ ...nothing, ...write }, callback));
-    await this.#note();
+    await awaitCallback((callback) => this.#store.write({ ...nothing, ...write }, callback));
+    await awaitCallback((callback) => this.#memory.write({ ...nothing, ...write }, callback));
+    await this.#recordState();
   }
 
   async entries(from: number, to: number, term: number): Promise<void> {
@@ -73,9 +73,9 @@ export class RecordingWriter {
   async snapshot(index: number, term: number): Promise<void> {
     const data = Buffer.from(`state at ${index}`);
     const meta = metaAt(index, term);
-    await done((callback) => this.#store.saveSnapshot(meta, data, callback));
-    await done((callback) => this.#memory.saveSnapshot(meta, data, callback));
-    await this.#note();
+    await awaitCallback((callback) => this.#store.saveSnapshot(meta, data, callback));
+    await awaitCallback((callback) => this.#memory.saveSnapshot(meta, data, callback));
+    await this.#recordState();
   }
 
   /** Compacts the log up to `index`. */
@@ -90,12 +90,12 @@ export class RecordingWriter {
     return last;
   }
 
-  async #note(): Promise<void> {
+  async #recordState(): Promise<void> {
     this.states.push(await this.#memory.load());
   }
 }
 
-function done(call: (callback: (failure: Error | null) => void) => void): Promise<void> {
+function awaitCallback(call: (callback: (failure: Error | null) => void) => void): Promise<void> {
   return new Promise((resolve, reject) => {
     call((failure) => (failure === null ? resolve() : reject(failure)));
   });
@@ -123,9 +123,12 @@ export function assertWasWritten(
   assert.notEqual(entriesAt, -1, `${what}: the entries match no earlier state of the log`);
   const withSnapshot = states.filter(({ snapshot }) => textOf(snapshot) === textOf(state.snapshot));
   assert.notEqual(withSnapshot.length, 0, `${what}: the snapshot was never written`);
-  const belong = new Set(withSnapshot.flatMap(({ entries }) => entries.map(textOf)));
+  const coveredEntries = new Set(withSnapshot.flatMap(({ entries }) => entries.map(textOf)));
   for (const entry of state.entries.filter((entry) => entry.index <= index)) {
-    assert.ok(belong.has(textOf(entry)), `${what}: ${textOf(entry)} is not in the snapshot`);
+    assert.ok(
+      coveredEntries.has(textOf(entry)),
+      `${what}: ${textOf(entry)} is not in the snapshot`,
+    );
   }
   const { currentTerm, votedFor } = state.hardState;
   const votedAt = states.findLastIndex(

@@ -5,15 +5,15 @@ import type { SnapshotMeta } from '../../src/raft/index.ts';
 import { DelayedStore, type Medium } from './delayed-store.ts';
 import type { Done, Read, Write } from './wrong-store.ts';
 
-function delayed(
+function delayedStoreBug(
   defect: string,
   create: (medium: Medium) => DelayedStore,
 ): { readonly defect: string; readonly create: (medium: Medium) => DelayedStore } {
   return { defect, create };
 }
 
-export const wrongDelayedStores: readonly ReturnType<typeof delayed>[] = [
-  delayed(
+export const buggyDelayedStores: readonly ReturnType<typeof delayedStoreBug>[] = [
+  delayedStoreBug(
     'acknowledges a write before it is durable',
     (medium) =>
       new (class extends DelayedStore {
@@ -23,7 +23,7 @@ export const wrongDelayedStores: readonly ReturnType<typeof delayed>[] = [
         }
       })(medium),
   ),
-  delayed(
+  delayedStoreBug(
     'loses only the first pending write in a crash',
     (medium) =>
       new (class extends DelayedStore {
@@ -33,7 +33,7 @@ export const wrongDelayedStores: readonly ReturnType<typeof delayed>[] = [
         }
       })(medium),
   ),
-  delayed(
+  delayedStoreBug(
     'writes entries before term and vote',
     (medium) =>
       new (class extends DelayedStore {
@@ -47,8 +47,8 @@ export const wrongDelayedStores: readonly ReturnType<typeof delayed>[] = [
         }
       })(medium),
   ),
-  delayed('keeps a partly received snapshot after a crash', (medium) => {
-    medium.forget = () => {};
+  delayedStoreBug('keeps a partly received snapshot after a crash', (medium) => {
+    medium.discardPartialSnapshot = () => {};
     return new (class extends DelayedStore {
       override crash(): void {
         const { waiting } = this;
@@ -60,7 +60,7 @@ export const wrongDelayedStores: readonly ReturnType<typeof delayed>[] = [
       }
     })(medium);
   }),
-  delayed(
+  delayedStoreBug(
     'acknowledges writes in reverse order',
     (medium) =>
       new (class extends DelayedStore {
@@ -76,7 +76,7 @@ export const wrongDelayedStores: readonly ReturnType<typeof delayed>[] = [
         }
       })(medium),
   ),
-  delayed(
+  delayedStoreBug(
     'lets a write from a callback overtake queued writes',
     (medium) =>
       new (class extends DelayedStore {
@@ -101,7 +101,7 @@ export const wrongDelayedStores: readonly ReturnType<typeof delayed>[] = [
         }
       })(medium),
   ),
-  delayed(
+  delayedStoreBug(
     'reports a failed write as successful',
     (medium) =>
       new (class extends DelayedStore {
@@ -110,7 +110,7 @@ export const wrongDelayedStores: readonly ReturnType<typeof delayed>[] = [
         }
       })(medium),
   ),
-  delayed(
+  delayedStoreBug(
     'accepts writes again after a failure',
     (medium) =>
       new (class extends DelayedStore {
@@ -120,7 +120,7 @@ export const wrongDelayedStores: readonly ReturnType<typeof delayed>[] = [
         }
       })(medium),
   ),
-  delayed(
+  delayedStoreBug(
     'acknowledges a barrier after a failure',
     (medium) =>
       new (class extends DelayedStore {
@@ -130,7 +130,7 @@ export const wrongDelayedStores: readonly ReturnType<typeof delayed>[] = [
         }
       })(medium),
   ),
-  delayed(
+  delayedStoreBug(
     'acknowledges a snapshot that it has not saved',
     (medium) =>
       new (class extends DelayedStore {
@@ -139,7 +139,7 @@ export const wrongDelayedStores: readonly ReturnType<typeof delayed>[] = [
         }
       })(medium),
   ),
-  delayed(
+  delayedStoreBug(
     'removes the older snapshot before it saves the newer one',
     (medium) =>
       new (class extends DelayedStore {

@@ -1,7 +1,7 @@
 /** A memory store with streaming snapshots, and variants of it with seeded bugs. */
 
 import type { LogStore, MemoryStore, OpenSnapshot } from '../../src/persistence/index.ts';
-import { type Wrong, withOverrides } from './wrong-store.ts';
+import { type BuggyMemoryStore, withOverrides } from './wrong-store.ts';
 
 function openSnapshot(data: Uint8Array): OpenSnapshot {
   return {
@@ -11,9 +11,9 @@ function openSnapshot(data: Uint8Array): OpenSnapshot {
   };
 }
 
-export function inParts(
+export function withStreamingSnapshots(
   inner: MemoryStore<string>,
-  other: Partial<LogStore<string>> = {},
+  overrides: Partial<LogStore<string>> = {},
 ): LogStore<string> {
   return withOverrides(inner, {
     async loadLog() {
@@ -31,23 +31,23 @@ export function inParts(
         done(error as Error);
       }
     },
-    ...other,
+    ...overrides,
   });
 }
 
-const wrong = (
+const streamingBug = (
   defect: string,
-  other: (inner: MemoryStore<string>) => Partial<LogStore<string>>,
+  overrides: (inner: MemoryStore<string>) => Partial<LogStore<string>>,
 ) => ({
   defect,
-  create: (inner: MemoryStore<string>) => inParts(inner, other(inner)),
+  create: (inner: MemoryStore<string>) => withStreamingSnapshots(inner, overrides(inner)),
 });
 
-export const wrongAboutParts: readonly Wrong[] = [
-  wrong('omits the snapshot from loadLog', (inner) => ({
+export const buggyStreamingStores: readonly BuggyMemoryStore[] = [
+  streamingBug('omits the snapshot from loadLog', (inner) => ({
     loadLog: async () => ({ ...(await inner.load()), snapshot: null }),
   })),
-  wrong('reads the newest snapshot, whichever was opened', (inner) => ({
+  streamingBug('reads the newest snapshot, whichever was opened', (inner) => ({
     async openSnapshot(index) {
       const { snapshot } = await inner.load();
       if (snapshot?.meta.index !== index) return null;
@@ -59,16 +59,16 @@ export const wrongAboutParts: readonly Wrong[] = [
       };
     },
   })),
-  wrong('ignores the index in openSnapshot', (inner) => ({
+  streamingBug('ignores the index in openSnapshot', (inner) => ({
     openSnapshot: async () =>
       openSnapshot((await inner.load()).snapshot?.data ?? new Uint8Array(0)),
   })),
-  wrong('saves only the first part of a snapshot', (inner) => ({
+  streamingBug('saves only the first part of a snapshot', (inner) => ({
     saveSnapshotParts(meta, [first = new Uint8Array(0)], done) {
       inner.saveSnapshot(meta, first, done);
     },
   })),
-  wrong('saves a partial snapshot when producing a part fails', (inner) => ({
+  streamingBug('saves a partial snapshot when producing a part fails', (inner) => ({
     saveSnapshotParts(meta, parts, done) {
       const taken: Uint8Array[] = [];
       try {

@@ -4,18 +4,18 @@ import type { LogStore, MemoryStore, SnapshotPart } from '../../src/persistence/
 import type { SnapshotMeta } from '../../src/raft/index.ts';
 import {
   asIndex,
+  type BuggyMemoryStore,
   type Chunk,
-  loading,
+  chunkBug,
+  loadBug,
   type Read,
-  reading,
-  receiving,
-  saving,
-  type Wrong,
+  readBug,
+  saveBug,
   withOverrides,
 } from './wrong-store.ts';
 
 /** Concatenates all chunks since the last complete snapshot, ignoring their offsets. */
-function gathering(startsNewSnapshot: (chunk: Chunk, before: Chunk | null) => boolean) {
+function concatenateChunks(startsNewSnapshot: (chunk: Chunk, before: Chunk | null) => boolean) {
   return (inner: MemoryStore<string>): LogStore<string> => {
     let before: Chunk | null = null;
     return withOverrides(inner, {
@@ -33,23 +33,26 @@ function gathering(startsNewSnapshot: (chunk: Chunk, before: Chunk | null) => bo
   };
 }
 
-const wrongReceivers: readonly Wrong[] = [
-  { defect: 'never discards the chunks of an abandoned snapshot', create: gathering(() => false) },
+const receiveBugs: readonly BuggyMemoryStore[] = [
+  {
+    defect: 'never discards the chunks of an abandoned snapshot',
+    create: concatenateChunks(() => false),
+  },
   {
     defect: 'distinguishes snapshots only by their index',
-    create: gathering(({ snapshot }, before) => snapshot.index !== before?.snapshot.index),
+    create: concatenateChunks(({ snapshot }, before) => snapshot.index !== before?.snapshot.index),
   },
-  receiving('treats every snapshot chunk as the last', (chunk) => ({ ...chunk, isLast: true })),
-  receiving('keeps only the last snapshot chunk', (chunk) => ({ ...chunk, offset: 0 })),
-  receiving('stores the whole underlying buffer of a snapshot chunk', (chunk) => ({
+  chunkBug('treats every snapshot chunk as the last', (chunk) => ({ ...chunk, isLast: true })),
+  chunkBug('keeps only the last snapshot chunk', (chunk) => ({ ...chunk, offset: 0 })),
+  chunkBug('stores the whole underlying buffer of a snapshot chunk', (chunk) => ({
     ...chunk,
     data: new Uint8Array(chunk.data.buffer),
   })),
-  receiving('truncates snapshot chunks to 1 MiB', (chunk) => ({
+  chunkBug('truncates snapshot chunks to 1 MiB', (chunk) => ({
     ...chunk,
     data: chunk.data.subarray(0, 2 ** 20 - 1),
   })),
-  receiving('loses the membership of a received snapshot', (chunk) => {
+  chunkBug('loses the membership of a received snapshot', (chunk) => {
     const members = { voters: [], outgoing: [], learners: [] };
     const membership = { index: asIndex(0), membership: members };
     return { ...chunk, snapshot: { ...chunk.snapshot, membership } };
@@ -80,17 +83,17 @@ const wrongReceivers: readonly Wrong[] = [
   },
 ];
 
-const wrongSavers: readonly Wrong[] = [
-  saving('stores the whole underlying buffer of a saved snapshot', (data) => {
+const saveBugs: readonly BuggyMemoryStore[] = [
+  saveBug('stores the whole underlying buffer of a saved snapshot', (data) => {
     return new Uint8Array(data.buffer);
   }),
-  saving('truncates a saved snapshot', (data) => data.subarray(0, 4 * 2 ** 20)),
-  saving('zeroes the input buffer of a saved snapshot', (data) => {
+  saveBug('truncates a saved snapshot', (data) => data.subarray(0, 4 * 2 ** 20)),
+  saveBug('zeroes the input buffer of a saved snapshot', (data) => {
     const copy = data.slice();
     data.fill(0);
     return copy;
   }),
-  loading('treats an empty snapshot as missing', (state) => ({
+  loadBug('treats an empty snapshot as missing', (state) => ({
     ...state,
     snapshot: state.snapshot?.data.length === 0 ? null : state.snapshot,
   })),
@@ -148,11 +151,11 @@ const wrongSavers: readonly Wrong[] = [
 ];
 
 /** A store whose snapshot reads return a modified chunk. */
-function answering(
+function readResultBug(
   defect: string,
   change: (part: SnapshotPart, ...read: Read) => SnapshotPart,
-): Wrong {
-  return reading(defect, (inner, ...read) => {
+): BuggyMemoryStore {
+  return readBug(defect, (inner, ...read) => {
     const [index, offset, maxBytes, done] = read;
     inner.readSnapshot(index, offset, maxBytes, (part) =>
       done(part && change(part, index, offset, maxBytes, done)),
@@ -160,59 +163,62 @@ function answering(
   });
 }
 
-const wrongReaders: readonly Wrong[] = [
-  answering('never sets isLast on a snapshot chunk', ({ data }) => ({ data, isLast: false })),
-  answering('sets isLast only on a short snapshot chunk', ({ data, isLast }, _, __, maxBytes) => ({
-    data,
-    isLast: isLast && data.length < maxBytes,
-  })),
-  answering('reads no more than 64 KiB', ({ data }) => ({
+const readBugs: readonly BuggyMemoryStore[] = [
+  readResultBug('never sets isLast on a snapshot chunk', ({ data }) => ({ data, isLast: false })),
+  readResultBug(
+    'sets isLast only on a short snapshot chunk',
+    ({ data, isLast }, _, __, maxBytes) => ({
+      data,
+      isLast: isLast && data.length < maxBytes,
+    }),
+  ),
+  readResultBug('reads no more than 64 KiB', ({ data }) => ({
     data: data.subarray(0, 65_536),
     isLast: data.length <= 65_536,
   })),
-  reading(
+  readBug(
     'cannot read a snapshot with an infinite maxBytes',
     (inner, index, offset, maxBytes, done) =>
       inner.readSnapshot(index, offset, Number.isFinite(maxBytes) ? maxBytes : 0, done),
   ),
-  reading('ignores the offset of a snapshot read', (inner, index, _, maxBytes, done) =>
+  readBug('ignores the offset of a snapshot read', (inner, index, _, maxBytes, done) =>
     inner.readSnapshot(index, 0, maxBytes, done),
   ),
-  reading('ignores the index of a snapshot read', async (inner, _, offset, maxBytes, done) => {
+  readBug('ignores the index of a snapshot read', async (inner, _, offset, maxBytes, done) => {
     const { snapshot } = await inner.load();
     inner.readSnapshot(snapshot?.meta.index ?? asIndex(0), offset, maxBytes, done);
   }),
-  reading('lets a snapshot read see later writes', (inner, ...read) => {
+  readBug('lets a snapshot read see later writes', (inner, ...read) => {
     setImmediate(() => inner.readSnapshot(...read));
   }),
 ];
 
-function compacting(
+function compactBug(
   defect: string,
   compact: (inner: LogStore<string>, index: number) => void,
-): Wrong {
+): BuggyMemoryStore {
   return {
     defect,
     create: (inner) => withOverrides(inner, { compact: (index) => compact(inner, index) }),
   };
 }
 
-const wrongCompactors: readonly Wrong[] = [
-  compacting('compacts one entry too many', (inner, index) => inner.compact(asIndex(index + 1))),
-  compacting('compacts all entries', (inner) => inner.compact(asIndex(Number.MAX_SAFE_INTEGER))),
-  compacting('compacts the end of the log', (inner, index) => {
+const compactionBugs: readonly BuggyMemoryStore[] = [
+  compactBug('compacts one entry too many', (inner, index) => inner.compact(asIndex(index + 1))),
+  compactBug('compacts all entries', (inner) => inner.compact(asIndex(Number.MAX_SAFE_INTEGER))),
+  compactBug('compacts the end of the log', (inner, index) => {
     const nothing = { hardState: null, snapshotChunk: null, entries: [] };
     inner.write({ ...nothing, truncateFrom: asIndex(index) }, () => {});
   }),
-  loading('loads entries with a gap', (state) => ({
+  loadBug('loads entries with a gap', (state) => ({
     ...state,
     entries: state.entries.filter(({ index }) => index !== state.snapshot?.meta.index),
   })),
 ];
 
-export const wrongSnapshotStores: readonly Wrong[] = [
-  ...wrongReceivers,
-  ...wrongSavers,
-  ...wrongReaders,
-  ...wrongCompactors,
+export const buggySnapshotStores: readonly BuggyMemoryStore[] = [
+  ...receiveBugs,
+  ...saveBugs,
+  ...readBugs,
+  ...compactionBugs,
 ];

@@ -12,7 +12,7 @@ export type Write = StoreWrite<string>;
 export type Chunk = NonNullable<Write['snapshotChunk']>;
 export type Done = (failure: Error | null) => void;
 
-export interface WrongStore<Inner> {
+export interface BuggyStore<Inner> {
   readonly defect: string;
   readonly create: (inner: Inner) => LogStore<string>;
 }
@@ -20,7 +20,7 @@ export interface WrongStore<Inner> {
 /** Wraps a store, and overrides the given methods. */
 export function withOverrides(
   inner: LogStore<string>,
-  other: Partial<LogStore<string>>,
+  overrides: Partial<LogStore<string>>,
 ): LogStore<string> {
   return {
     load: () => inner.load(),
@@ -28,13 +28,13 @@ export function withOverrides(
     saveSnapshot: (meta, data, done) => inner.saveSnapshot(meta, data, done),
     readSnapshot: (index, offset, max, done) => inner.readSnapshot(index, offset, max, done),
     compact: (index) => inner.compact(index),
-    ...other,
+    ...overrides,
   };
 }
 
-export type Wrong = WrongStore<MemoryStore<string>>;
+export type BuggyMemoryStore = BuggyStore<MemoryStore<string>>;
 
-export function writing(defect: string, change: (write: Write) => Write): Wrong {
+export function writeBug(defect: string, change: (write: Write) => Write): BuggyMemoryStore {
   return {
     defect,
     create: (inner) =>
@@ -42,35 +42,44 @@ export function writing(defect: string, change: (write: Write) => Write): Wrong 
   };
 }
 
-export function voting(defect: string, change: (hardState: HardState) => HardState): Wrong {
-  return writing(defect, ({ hardState, ...rest }) => ({
+export function hardStateBug(
+  defect: string,
+  change: (hardState: HardState) => HardState,
+): BuggyMemoryStore {
+  return writeBug(defect, ({ hardState, ...rest }) => ({
     ...rest,
     hardState: hardState && change(hardState),
   }));
 }
 
-export function appending(
+export function entryBug(
   defect: string,
   change: (entry: Entry<string>) => Entry<string>[],
-): Wrong {
-  return writing(defect, ({ entries, ...rest }) => ({ ...rest, entries: entries.flatMap(change) }));
+): BuggyMemoryStore {
+  return writeBug(defect, ({ entries, ...rest }) => ({
+    ...rest,
+    entries: entries.flatMap(change),
+  }));
 }
 
 /** Changes the text of commands. */
-export function spelling(defect: string, change: (command: string) => string): Wrong {
-  return appending(defect, (entry) => [
+export function commandBug(defect: string, change: (command: string) => string): BuggyMemoryStore {
+  return entryBug(defect, (entry) => [
     entry.kind === 'command' ? { ...entry, command: change(entry.command) } : entry,
   ]);
 }
 
-export function receiving(defect: string, change: (chunk: Chunk) => Chunk): Wrong {
-  return writing(defect, ({ snapshotChunk, ...rest }) => ({
+export function chunkBug(defect: string, change: (chunk: Chunk) => Chunk): BuggyMemoryStore {
+  return writeBug(defect, ({ snapshotChunk, ...rest }) => ({
     ...rest,
     snapshotChunk: snapshotChunk && change(snapshotChunk),
   }));
 }
 
-export function saving(defect: string, change: (data: Uint8Array) => Uint8Array): Wrong {
+export function saveBug(
+  defect: string,
+  change: (data: Uint8Array) => Uint8Array,
+): BuggyMemoryStore {
   return {
     defect,
     create: (inner) =>
@@ -80,10 +89,10 @@ export function saving(defect: string, change: (data: Uint8Array) => Uint8Array)
   };
 }
 
-export function loading(
+export function loadBug(
   defect: string,
   change: (state: StoredState<string>) => StoredState<string>,
-): Wrong {
+): BuggyMemoryStore {
   return {
     defect,
     create: (inner) => withOverrides(inner, { load: async () => change(await inner.load()) }),
@@ -92,10 +101,10 @@ export function loading(
 
 export type Read = Parameters<LogStore<string>['readSnapshot']>;
 
-export function reading(
+export function readBug(
   defect: string,
   read: (inner: LogStore<string>, ...read: Read) => void,
-): Wrong {
+): BuggyMemoryStore {
   return {
     defect,
     create: (inner) =>

@@ -3,32 +3,32 @@
 import { partsOf } from '../../src/persistence/stored-contents.ts';
 import type { HardState, NodeId, Term } from '../../src/raft/index.ts';
 import {
-  appending,
   asIndex,
-  loading,
-  spelling,
+  type BuggyMemoryStore,
+  commandBug,
+  entryBug,
+  hardStateBug,
+  loadBug,
   utf8,
-  voting,
-  type Wrong,
   withOverrides,
-  writing,
+  writeBug,
 } from './wrong-store.ts';
 
-const wrongWrites: readonly Wrong[] = [
-  voting('loses the vote', ({ currentTerm }) => ({ currentTerm, votedFor: null })),
-  voting('treats a vote for an empty ID as no vote', ({ currentTerm, votedFor }) => ({
+const writeBugs: readonly BuggyMemoryStore[] = [
+  hardStateBug('loses the vote', ({ currentTerm }) => ({ currentTerm, votedFor: null })),
+  hardStateBug('treats a vote for an empty ID as no vote', ({ currentTerm, votedFor }) => ({
     currentTerm,
     votedFor: votedFor || null,
   })),
-  voting('treats a vote for the ID "null" as no vote', ({ currentTerm, votedFor }) => ({
+  hardStateBug('treats a vote for the ID "null" as no vote', ({ currentTerm, votedFor }) => ({
     currentTerm,
     votedFor: votedFor === 'null' ? null : votedFor,
   })),
-  voting('truncates node IDs to 255 characters', ({ currentTerm, votedFor }) => ({
+  hardStateBug('truncates node IDs to 255 characters', ({ currentTerm, votedFor }) => ({
     currentTerm,
     votedFor: votedFor === null ? null : (votedFor.slice(0, 255) as NodeId),
   })),
-  voting('truncates the current term to 32 bits', ({ currentTerm, votedFor }) => ({
+  hardStateBug('truncates the current term to 32 bits', ({ currentTerm, votedFor }) => ({
     currentTerm: (currentTerm >>> 0) as Term,
     votedFor,
   })),
@@ -40,23 +40,23 @@ const wrongWrites: readonly Wrong[] = [
         votedFor = hardState.votedFor ?? votedFor;
         return { ...hardState, votedFor };
       };
-      return voting('', change).create(inner);
+      return hardStateBug('', change).create(inner);
     },
   },
-  writing('loses the term and vote of a write that has entries', ({ hardState, ...write }) => ({
+  writeBug('loses the term and vote of a write that has entries', ({ hardState, ...write }) => ({
     ...write,
     hardState: write.entries.length > 0 ? null : hardState,
   })),
-  writing('does not truncate', (write) => ({ ...write, truncateFrom: null })),
-  writing('truncates one entry too few', (write) => ({
+  writeBug('does not truncate', (write) => ({ ...write, truncateFrom: null })),
+  writeBug('truncates one entry too few', (write) => ({
     ...write,
     truncateFrom: write.truncateFrom && asIndex(write.truncateFrom + 1),
   })),
-  writing('truncates one entry too many', (write) => ({
+  writeBug('truncates one entry too many', (write) => ({
     ...write,
     truncateFrom: write.truncateFrom && asIndex(Math.max(1, write.truncateFrom - 1)),
   })),
-  writing('truncates only if the write also appends', (write) => ({
+  writeBug('truncates only if the write also appends', (write) => ({
     ...write,
     truncateFrom: write.entries.length > 0 ? write.truncateFrom : null,
   })),
@@ -83,28 +83,28 @@ const wrongWrites: readonly Wrong[] = [
   },
 ];
 
-const wrongEntries: readonly Wrong[] = [
-  appending('truncates entry terms to 48 bits', (entry) => [
+const entryBugs: readonly BuggyMemoryStore[] = [
+  entryBug('truncates entry terms to 48 bits', (entry) => [
     { ...entry, term: (entry.term % 2 ** 48) as Term },
   ]),
-  appending('truncates indices to 32 bits', (entry) => [
+  entryBug('truncates indices to 32 bits', (entry) => [
     { ...entry, index: asIndex(entry.index >>> 0) },
   ]),
-  appending('loses entries without a command', (entry) => (entry.kind === 'noop' ? [] : [entry])),
-  appending('recomputes the size of commands', (entry) => [
+  entryBug('loses entries without a command', (entry) => (entry.kind === 'noop' ? [] : [entry])),
+  entryBug('recomputes the size of commands', (entry) => [
     entry.kind === 'command' ? { ...entry, bytes: utf8(entry.command).length } : entry,
   ]),
-  appending('loses the outgoing voters', (entry) => [
+  entryBug('loses the outgoing voters', (entry) => [
     entry.kind === 'membership'
       ? { ...entry, membership: { ...entry.membership, outgoing: [] } }
       : entry,
   ]),
-  appending('loses the learners', (entry) => [
+  entryBug('loses the learners', (entry) => [
     entry.kind === 'membership'
       ? { ...entry, membership: { ...entry.membership, learners: [] } }
       : entry,
   ]),
-  appending('sorts the voters', (entry) => [
+  entryBug('sorts the voters', (entry) => [
     entry.kind === 'membership'
       ? {
           ...entry,
@@ -112,14 +112,14 @@ const wrongEntries: readonly Wrong[] = [
         }
       : entry,
   ]),
-  spelling('writes commands as latin1', (text) => Buffer.from(text, 'latin1').toString('latin1')),
-  spelling('ends commands at a NUL', (text) => text.split('\u0000')[0] ?? ''),
-  spelling('trims commands', (text) => text.trim()),
-  spelling('limits command lengths to 16 bits', (text) => text.slice(0, 65_535)),
-  spelling('truncates commands that are longer than a segment', (text) => text.slice(0, 2 ** 20)),
+  commandBug('writes commands as latin1', (text) => Buffer.from(text, 'latin1').toString('latin1')),
+  commandBug('ends commands at a NUL', (text) => text.split('\u0000')[0] ?? ''),
+  commandBug('trims commands', (text) => text.trim()),
+  commandBug('limits command lengths to 16 bits', (text) => text.slice(0, 65_535)),
+  commandBug('truncates commands that are longer than a segment', (text) => text.slice(0, 2 ** 20)),
 ];
 
-const wrongReports: readonly Wrong[] = [
+const acknowledgementBugs: readonly BuggyMemoryStore[] = [
   {
     defect: 'acknowledges a write twice',
     create: (inner) =>
@@ -165,7 +165,7 @@ const wrongReports: readonly Wrong[] = [
       return withOverrides(inner, { load: async () => (++loads > 2 ? empty : await inner.load()) });
     },
   },
-  loading('starts with a nonzero term', (state) => ({
+  loadBug('starts with a nonzero term', (state) => ({
     ...state,
     hardState: {
       ...state.hardState,
@@ -174,4 +174,8 @@ const wrongReports: readonly Wrong[] = [
   })),
 ];
 
-export const wrongWriters: readonly Wrong[] = [...wrongWrites, ...wrongEntries, ...wrongReports];
+export const buggyWriteStores: readonly BuggyMemoryStore[] = [
+  ...writeBugs,
+  ...entryBugs,
+  ...acknowledgementBugs,
+];

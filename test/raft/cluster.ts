@@ -100,7 +100,7 @@ export class TestNode {
         this.effects.push({ kind: 'send', message });
         this.outgoing.push(message);
       },
-      onEffect: (effect) => this.#note(effect),
+      onEffect: (effect) => this.#recordEffect(effect),
       snapshot: () => new TextEncoder().encode(JSON.stringify(this.applied)),
     });
     this.#learners = (options.learners ?? []).map(asNodeId);
@@ -125,7 +125,7 @@ export class TestNode {
     this.outgoing.length = 0;
     this.effects.length = 0;
     this.durable.restart();
-    this.applied = this.#restored();
+    this.applied = this.#appliedFromSnapshot();
     this.raft = this.#boot();
   }
 
@@ -191,7 +191,7 @@ export class TestNode {
     }
   }
 
-  #note(effect: Effect<Command>): void {
+  #recordEffect(effect: Effect<Command>): void {
     this.effects.push(effect);
     if (effect.kind === 'apply') {
       for (const entry of effect.entries) {
@@ -211,11 +211,11 @@ export class TestNode {
         effect.snapshot,
         'only a durable snapshot is restored',
       );
-      this.applied = this.#restored();
+      this.applied = this.#appliedFromSnapshot();
     }
   }
 
-  #restored(): typeof this.applied {
+  #appliedFromSnapshot(): typeof this.applied {
     const { snapshot } = this.durable;
     return snapshot === null ? [] : JSON.parse(new TextDecoder().decode(snapshot.data));
   }
@@ -351,17 +351,17 @@ const defaults = {
   heartbeatResponse: { priority: 0 },
 };
 
-type Filled = 'from' | 'to' | 'isTransfer' | 'electionTicks' | 'priority';
+type DefaultedField = 'from' | 'to' | 'isTransfer' | 'electionTicks' | 'priority';
 
 /** Builds a message, filling in the envelope and the default fields. */
 export function message<M extends Message<Command>>(
   from: string,
   to: string,
-  fields: Omit<M, Filled> & Partial<M>,
+  fields: Omit<M, DefaultedField> & Partial<M>,
 ): M {
   const kind: string = fields.kind;
-  const more = Object.entries(defaults).find(([name]) => name === kind)?.[1] ?? {};
-  return { from: asNodeId(from), to: asNodeId(to), ...more, ...fields } as M;
+  const kindDefaults = Object.entries(defaults).find(([name]) => name === kind)?.[1] ?? {};
+  return { from: asNodeId(from), to: asNodeId(to), ...kindDefaults, ...fields } as M;
 }
 
 /** The node times out, and the others grant it their pre-votes. */

@@ -239,9 +239,9 @@ test("a deposed leader's proposal succeeds if the next leader commits its entry"
   assert.equal(old.take('apply').length, 0);
   cluster.heal();
   cluster.run(4 * testSettings.heartbeatTicks);
-  const answered = old.take('apply').flatMap((apply) => apply.requestIds);
+  const appliedRequestIds = old.take('apply').flatMap((apply) => apply.requestIds);
   assert.deepEqual(
-    answered.filter((id) => id !== null),
+    appliedRequestIds.filter((id) => id !== null),
     [requestId],
   );
 });

@@ -69,9 +69,9 @@ function* inputs(seed: number, count: number): Generator<Input<string>> {
 }
 
 /** Feeds the inputs to a single-node cluster, which passes through every role, and returns its effects. */
-function run(raft: Raft<string>, given: Iterable<Input<string>>): Effect<string>[] {
+function run(raft: Raft<string>, inputSequence: Iterable<Input<string>>): Effect<string>[] {
   const out: Effect<string>[] = [];
-  for (const input of given) {
+  for (const input of inputSequence) {
     raft.step(input);
     for (const effect of raft.drain()) {
       out.push(effect);
@@ -99,8 +99,8 @@ test('a core saved to JSON and loaded again behaves like the original', () => {
   const leader = cluster.elect('n1');
   leader.propose('a');
   leader.read();
-  const carried = JSON.parse(JSON.stringify(leader.raft.save()));
-  const copy = Raft.load<string>(carried);
+  const savedState = JSON.parse(JSON.stringify(leader.raft.save()));
+  const copy = Raft.load<string>(savedState);
   const later = [...inputs(9, 300)];
   assert.deepEqual(run(copy, later), run(leader.raft, later));
   assert.deepEqual(copy.save(), leader.raft.save());

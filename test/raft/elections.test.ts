@@ -122,8 +122,8 @@ test('with a majority of pre-votes, a node increments its term and votes for its
   const node = candidate(five);
   assert.equal(node.term, 1);
   assert.deepEqual(node.durable.hardState, { currentTerm: 1, votedFor: 'n1' });
-  const asked = node.takeSent('voteRequest').map(({ to, term }) => [to, term]);
-  assert.deepEqual(asked, [
+  const requests = node.takeSent('voteRequest').map(({ to, term }) => [to, term]);
+  assert.deepEqual(requests, [
     ['n2', 1],
     ['n3', 1],
     ['n4', 1],
@@ -302,14 +302,22 @@ test("a vote is granted only if the candidate's log is up to date, by term and t
 
 test('a pre-vote is granted under the same conditions as a vote, but changes no state', () => {
   const voter = new TestNode('n1', three, { hardState: { term: 4 }, log: [1, 2, 3] });
-  const ask = (from: string, term: number, last: [number, number]): boolean | undefined => {
+  const requestPreVote = (
+    from: string,
+    term: number,
+    last: [number, number],
+  ): boolean | undefined => {
     voter.receive(preVoteRequest(from, 'n1', term, last));
     return voter.takeSent('preVoteResponse')[0]?.granted;
   };
-  assert.equal(ask('n2', 5, [2, 3]), false, 'a shorter log is rejected');
-  assert.equal(ask('n2', 4, [3, 3]), false, 'a term that is not higher is rejected');
-  assert.equal(ask('n2', 5, [3, 3]), true);
-  assert.equal(ask('n3', 5, [3, 3]), true, 'pre-votes for one term may go to several nodes');
+  assert.equal(requestPreVote('n2', 5, [2, 3]), false, 'a shorter log is rejected');
+  assert.equal(requestPreVote('n2', 4, [3, 3]), false, 'a term that is not higher is rejected');
+  assert.equal(requestPreVote('n2', 5, [3, 3]), true);
+  assert.equal(
+    requestPreVote('n3', 5, [3, 3]),
+    true,
+    'pre-votes for one term may go to several nodes',
+  );
   assert.equal(voter.term, 4);
   assert.equal(voter.raft.status().votedFor, null);
 });
@@ -351,13 +359,13 @@ test('a vote request resets the election timer only if the vote is granted', () 
 
 test('a node in any role adopts a higher term and becomes a follower (5.1)', () => {
   const follower = new TestNode('n1', three);
-  const asking = new TestNode('n1', three);
-  asking.timeOut();
-  const campaigning = candidate(three);
-  const leading = candidate(three);
-  leading.receive(vote('n2', 1));
-  assert.equal(leading.role, 'leader');
-  for (const node of [follower, asking, campaigning, leading]) {
+  const preCandidate = new TestNode('n1', three);
+  preCandidate.timeOut();
+  const candidateNode = candidate(three);
+  const leader = candidate(three);
+  leader.receive(vote('n2', 1));
+  assert.equal(leader.role, 'leader');
+  for (const node of [follower, preCandidate, candidateNode, leader]) {
     node.receive(heartbeat('n3', 'n1', 9));
     assert.equal(node.role, 'follower');
     assert.equal(node.term, 9);
@@ -462,11 +470,11 @@ test('a leader that loses contact with a quorum steps down without incrementing 
 
 test('a leader that can send but not receive is replaced', () => {
   const cluster = TestCluster.of(three);
-  const deaf = cluster.elect('n1');
+  const oldLeader = cluster.elect('n1');
   cluster.cut('n2', 'n1');
   cluster.cut('n3', 'n1');
   cluster.run(6 * testSettings.electionTimeoutTicks.max);
-  assert.equal(deaf.role === 'leader', false);
+  assert.equal(oldLeader.role === 'leader', false);
   assert.equal(cluster.leaders.length, 1, 'the other two have elected a leader');
 });
 

@@ -6,10 +6,10 @@ import { TestCluster, TestNode, testSettings } from './cluster.ts';
 const three = ['n1', 'n2', 'n3'];
 
 test('Raft.explain lists the voters that lack an uncommitted entry, and the quorum size', () => {
-  const world = TestCluster.of(three);
-  const leader = world.elect('n1');
-  world.isolate('n2');
-  world.isolate('n3');
+  const cluster = TestCluster.of(three);
+  const leader = cluster.elect('n1');
+  cluster.isolate('n2');
+  cluster.isolate('n3');
   leader.propose('x');
   assert.equal(
     leader.raft.explain(),
@@ -27,10 +27,10 @@ test('Raft.explain lists the voters that lack an uncommitted entry, and the quor
 });
 
 test('Raft.explain reports that an older-term entry is waiting for a current-term entry (5.4.2)', () => {
-  const world = TestCluster.of(three, { log: [1, 1], hardState: { term: 1 } });
-  const leader = world.node('n1');
+  const cluster = TestCluster.of(three, { log: [1, 1], hardState: { term: 1 } });
+  const leader = cluster.node('n1');
   leader.timeOut();
-  world.deliverUntil(() => leader.role === 'leader');
+  cluster.deliverUntil(() => leader.role === 'leader');
   assert.match(leader.raft.explain(asLogIndex(2)), /from a term before 2.*index 3, the first/);
 });
 
@@ -44,23 +44,23 @@ test('Raft.explain lists the votes that a campaigning node is missing', () => {
 
 test('Raft.explain reports which follower is stalled and why', () => {
   const settings = { ...testSettings, maxInflightAppends: 1 };
-  const world = TestCluster.of(three, { settings });
-  const leader = world.elect('n1');
-  world.isolate('n3');
+  const cluster = TestCluster.of(three, { settings });
+  const leader = cluster.elect('n1');
+  cluster.isolate('n3');
   leader.propose('x');
-  world.settle();
+  cluster.settle();
   assert.match(leader.raft.explain(), /n3 has 1 of 2: its window is full with 1 append /);
-  world.run(settings.electionTimeoutTicks.min);
+  cluster.run(settings.electionTimeoutTicks.min);
   assert.match(leader.raft.explain(), /n3 has 1 of 2, unreachable for 10 ticks/);
   assert.match(leader.raft.explain(undefined, 7), /unreachable for 70 ms/);
 });
 
 test('Raft.explain reports what blocks a membership change or a leadership transfer', () => {
-  const world = new TestCluster([...three, 'n4'].map((id) => new TestNode(id, three)));
-  const leader = world.elect('n1');
-  world.isolate('n4');
+  const cluster = new TestCluster([...three, 'n4'].map((id) => new TestNode(id, three)));
+  const leader = cluster.elect('n1');
+  cluster.isolate('n4');
   leader.changeMembership([...three, 'n4']);
-  world.settle();
+  cluster.settle();
   assert.match(
     leader.raft.explain(),
     /a membership change is waiting for n4 \(to index 1\) to catch up/,

@@ -14,7 +14,7 @@ const three = ['n1', 'n2', 'n3'];
 const settings = { ...testSettings, leaseReads: true };
 const { min } = settings.electionTimeoutTicks;
 
-function leading(options = { settings }): { cluster: TestCluster; leader: TestNode } {
+function clusterWithLeader(options = { settings }): { cluster: TestCluster; leader: TestNode } {
   const cluster = TestCluster.of(three, options);
   const leader = cluster.elect('n1');
   cluster.run(3 * settings.heartbeatTicks);
@@ -29,21 +29,21 @@ function readByLease(node: TestNode, id: number): boolean {
 }
 
 test('a leader with a valid lease serves reads without contacting its followers', () => {
-  const { leader } = leading();
+  const { leader } = clusterWithLeader();
   leader.outgoing.length = 0;
   assert.equal(readByLease(leader, 900), true);
   assert.deepEqual(leader.outgoing, []);
 });
 
 test('with leaseReads off, a lease read falls back to a heartbeat round', () => {
-  const { cluster, leader } = leading({ settings: testSettings as typeof settings });
+  const { cluster, leader } = clusterWithLeader({ settings: testSettings as typeof settings });
   assert.equal(readByLease(leader, 900), false);
   cluster.settle();
   assert.equal(leader.take('readReady').at(-1)?.requestId, 900);
 });
 
 test('a lease starts when its heartbeat round is sent, and expires before the election timeout', () => {
-  const { cluster, leader } = leading();
+  const { cluster, leader } = clusterWithLeader();
   cluster.isolate('n1');
   let ticks = 0;
   while (readByLease(leader, 1000 + ticks) && ticks < min) {
@@ -57,33 +57,33 @@ test('a lease starts when its heartbeat round is sent, and expires before the el
 for (const min of [10, 14, 30]) {
   test(`with 1/8 clock drift, a lease expires before a follower may vote (timeout of ${min} ticks)`, () => {
     const timeouts = { ...settings, electionTimeoutTicks: { min, max: 4 * min } };
-    const { cluster, leader } = leading({ settings: timeouts });
+    const { cluster, leader } = clusterWithLeader({ settings: timeouts });
     cluster.isolate('n1');
     while (readByLease(leader, 1000 + leader.raft.view.ticks)) leader.tick();
     const voter = cluster.node('n2');
     const heardTicks = voter.raft.view.leaderHeardTicks;
-    const isFree = (): boolean => {
+    const respondsToVoteRequest = (): boolean => {
       voter.outgoing.length = 0;
       voter.receive(voteRequest(voter.term));
       return voter.takeSent('voteResponse').length > 0;
     };
-    while (!isFree()) voter.tick();
+    while (!respondsToVoteRequest()) voter.tick();
     const { roundStarts, progress } = leader.raft.view.role as Leader;
-    const answered = Math.max(...progress.map(({ ackedRound }) => ackedRound));
-    const start = roundStarts.findLast(({ round }) => round <= answered)?.ticks ?? 0;
+    const maxAckedRound = Math.max(...progress.map(({ ackedRound }) => ackedRound));
+    const start = roundStarts.findLast(({ round }) => round <= maxAckedRound)?.ticks ?? 0;
     // Assume worst-case tick rounding: the last lease read arrived at the very end of the leader's tick, and the
     // voter's election timeout was two ticks short.
-    const longestLease = leader.raft.view.ticks - start;
-    const shortestBond = voter.raft.view.ticks - heardTicks - 2;
+    const maxLeaseTicks = leader.raft.view.ticks - start;
+    const minVoteWithheldTicks = voter.raft.view.ticks - heardTicks - 2;
     assert.ok(
-      longestLease <= (7 / 8) * shortestBond,
-      `the lease lasts ${longestLease} ticks, and the vote is withheld for ${shortestBond}`,
+      maxLeaseTicks <= (7 / 8) * minVoteWithheldTicks,
+      `the lease lasts ${maxLeaseTicks} ticks, and the vote is withheld for ${minVoteWithheldTicks}`,
     );
   });
 }
 
 test('sending TimeoutNow invalidates the lease, even if the transfer fails', () => {
-  const { cluster, leader } = leading();
+  const { cluster, leader } = clusterWithLeader();
   leader.transfer('n2');
   assert.equal(
     leader.takeSent('timeoutNow').length,
@@ -114,7 +114,7 @@ function voteRequest(term: number): VoteRequest {
 }
 
 test('with leases, a node refuses to vote shortly after hearing from a leader, even if its term has advanced', () => {
-  const { cluster } = leading();
+  const { cluster } = clusterWithLeader();
   const voter = cluster.node('n2');
   // The voter learns of a later term from a message other than a vote request.
   voter.receive(

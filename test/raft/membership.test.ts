@@ -6,7 +6,7 @@ const three = ['n1', 'n2', 'n3'];
 const { max } = testSettings.electionTimeoutTicks;
 
 /** Three members, plus the given nodes outside the membership. */
-function cluster(...outside: readonly string[]): TestCluster {
+function createCluster(...outside: readonly string[]): TestCluster {
   const all = [...three, ...outside];
   return new TestCluster(all.map((id, i) => new TestNode(id, three, { seed: i + 1 })));
 }
@@ -21,48 +21,48 @@ function refusalOf(node: TestNode): string | undefined {
 }
 
 test('one membership change replaces voters and learners, and all nodes converge on it', () => {
-  const world = cluster('n4', 'n5', 'n6');
-  const leader = world.elect('n1');
+  const cluster = createCluster('n4', 'n5', 'n6');
+  const leader = cluster.elect('n1');
   const requestId = leader.changeMembership(['n1', 'n4', 'n5'], ['n2', 'n6']);
-  world.run(2 * max);
+  cluster.run(2 * max);
   for (const id of ['n1', 'n2', 'n4', 'n5', 'n6']) {
-    assert.equal(membershipOf(world.node(id)), 'n1 n4 n5 |  | n2 n6', id);
+    assert.equal(membershipOf(cluster.node(id)), 'n1 n4 n5 |  | n2 n6', id);
   }
-  const answered = leader.take('apply').flatMap(({ requestIds }) => requestIds);
-  assert.ok(answered.includes(requestId as never), 'the membership request completes');
+  const appliedRequestIds = leader.take('apply').flatMap(({ requestIds }) => requestIds);
+  assert.ok(appliedRequestIds.includes(requestId as never), 'the membership request completes');
 });
 
 test('status distinguishes the effective membership from the committed one', () => {
-  const world = cluster();
-  const leader = world.elect('n1');
+  const cluster = createCluster();
+  const leader = cluster.elect('n1');
   leader.changeMembership(['n1', 'n2']);
-  world.deliverUntil(() => membershipOf(leader) === 'n1 n2 |  | ');
+  cluster.deliverUntil(() => membershipOf(leader) === 'n1 n2 |  | ');
   assert.deepEqual(leader.raft.status().committedMembership.outgoing, three);
-  world.run(2);
+  cluster.run(2);
   const { membership, committedMembership } = leader.raft.status();
   assert.deepEqual(committedMembership, membership);
 });
 
 test('a removed leader transfers leadership, so no election timeout is needed', () => {
-  const world = cluster();
-  world.elect('n1').changeMembership(['n2', 'n3']);
-  world.run(4);
-  assert.equal(world.node('n1').role, 'follower');
-  const [leader] = world.leaders;
+  const cluster = createCluster();
+  cluster.elect('n1').changeMembership(['n2', 'n3']);
+  cluster.run(4);
+  assert.equal(cluster.node('n1').role, 'follower');
+  const [leader] = cluster.leaders;
   assert.ok(
     leader !== undefined && leader.id !== 'n1',
     'another node leads before any election timeout',
   );
   leader.propose('x');
-  world.run(4);
-  assert.equal(world.node('n3').applied.at(-1)?.command, 'x');
+  cluster.run(4);
+  assert.equal(cluster.node('n3').applied.at(-1)?.command, 'x');
 });
 
 test('a membership change is rejected on a follower, during another change, or if invalid', () => {
-  const world = cluster('n4');
-  const leader = world.elect('n1');
-  world.node('n2').changeMembership(three);
-  assert.equal(refusalOf(world.node('n2')), 'notLeader');
+  const cluster = createCluster('n4');
+  const leader = cluster.elect('n1');
+  cluster.node('n2').changeMembership(three);
+  assert.equal(refusalOf(cluster.node('n2')), 'notLeader');
   leader.changeMembership([]);
   assert.equal(refusalOf(leader), 'invalid');
   leader.changeMembership(['n1', 'n2'], ['n2']);
@@ -73,101 +73,105 @@ test('a membership change is rejected on a follower, during another change, or i
 });
 
 test('a leader rejects membership changes until it commits an entry in its term (raft-dev, July 2015)', () => {
-  const world = cluster();
-  const leader = world.node('n1');
+  const cluster = createCluster();
+  const leader = cluster.node('n1');
   leader.timeOut();
-  world.deliverUntil(() => leader.role === 'leader');
+  cluster.deliverUntil(() => leader.role === 'leader');
   leader.changeMembership(['n1', 'n2']);
   assert.equal(refusalOf(leader), 'termNotCommitted');
 });
 
 test('adding an unreachable voter is aborted, and the node remains a learner', () => {
-  const world = cluster('n4');
-  const leader = world.elect('n1');
-  world.isolate('n4');
+  const cluster = createCluster('n4');
+  const leader = cluster.elect('n1');
+  cluster.isolate('n4');
   leader.changeMembership([...three, 'n4']);
-  world.run(3 * max);
+  cluster.run(3 * max);
   assert.equal(refusalOf(leader), 'learnerTooSlow');
   assert.equal(membershipOf(leader), 'n1 n2 n3 |  | n4');
 });
 
 test('a learner that was long unreachable is given time to catch up when promoted', () => {
-  const world = cluster('n4');
-  const leader = world.elect('n1');
-  world.isolate('n4');
+  const cluster = createCluster('n4');
+  const leader = cluster.elect('n1');
+  cluster.isolate('n4');
   leader.changeMembership([...three, 'n4']);
-  world.run(3 * max);
+  cluster.run(3 * max);
   assert.equal(refusalOf(leader), 'learnerTooSlow');
   leader.changeMembership([...three, 'n4']);
-  world.run(1);
-  world.heal();
-  world.run(2 * max);
+  cluster.run(1);
+  cluster.heal();
+  cluster.run(2 * max);
   assert.equal(membershipOf(leader), 'n1 n2 n3 n4 |  | ');
 });
 
 test('truncating a membership entry restores the previous membership', () => {
-  const world = cluster();
-  const old = world.elect('n1');
-  world.isolate('n1');
+  const cluster = createCluster();
+  const old = cluster.elect('n1');
+  cluster.isolate('n1');
   old.changeMembership(['n1']);
   assert.equal(membershipOf(old), 'n1 | n1 n2 n3 | ', 'a membership takes effect when appended');
-  world.run(3 * max);
-  assert.equal(world.leaders.length, 1, 'the other nodes elect a leader under the old membership');
-  world.heal();
-  world.run(2 * max);
+  cluster.run(3 * max);
+  assert.equal(
+    cluster.leaders.length,
+    1,
+    'the other nodes elect a leader under the old membership',
+  );
+  cluster.heal();
+  cluster.run(2 * max);
   assert.equal(membershipOf(old), 'n1 n2 n3 |  | ');
 });
 
 test('a new leader completes a change whose joint membership is already committed', () => {
-  const world = cluster();
-  const old = world.elect('n1');
+  const cluster = createCluster();
+  const old = cluster.elect('n1');
   old.changeMembership(['n2', 'n3']);
-  world.deliverRound(); // the joint entry reaches the followers, and then the leader is isolated
-  world.isolate('n1');
-  world.run(3 * max);
-  const [leader] = world.leaders;
+  cluster.deliverRound(); // the joint entry reaches the followers, and then the leader is isolated
+  cluster.isolate('n1');
+  cluster.run(3 * max);
+  const [leader] = cluster.leaders;
   assert.ok(leader !== undefined);
   assert.equal(membershipOf(leader), 'n2 n3 |  | ');
 });
 
 test('a removed node still campaigns if no other node has the entry that removes it (dissertation 4.2.2)', () => {
-  const world = new TestCluster(['n1', 'n2'].map((id) => new TestNode(id, ['n1'])));
-  const old = world.elect('n1');
+  const cluster = new TestCluster(['n1', 'n2'].map((id) => new TestNode(id, ['n1'])));
+  const old = cluster.elect('n1');
   old.changeMembership(['n2']);
-  world.deliverUntil(() => old.raft.status().membership.outgoing.length > 0);
-  world.deliverUntil(() => membershipOf(old) === 'n2 |  | ');
+  cluster.deliverUntil(() => old.raft.status().membership.outgoing.length > 0);
+  cluster.deliverUntil(() => membershipOf(old) === 'n2 |  | ');
   old.crash(); // the entry that leaves the joint membership is on its disk, and nowhere else
-  world.node('n2').outgoing.length = 0;
-  world.run(6 * max);
+  cluster.node('n2').outgoing.length = 0;
+  cluster.run(6 * max);
   assert.deepEqual(
-    world.leaders.map(({ id }) => id),
+    cluster.leaders.map(({ id }) => id),
     ['n2'],
   );
-  assert.equal(membershipOf(world.node('n2')), 'n2 |  | ');
+  assert.equal(membershipOf(cluster.node('n2')), 'n2 |  | ');
 });
 
 test('a node that was removed without knowing it does not disturb the others', () => {
-  const world = cluster();
-  const leader = world.elect('n1');
-  world.isolate('n3');
+  const cluster = createCluster();
+  const leader = cluster.elect('n1');
+  cluster.isolate('n3');
   leader.changeMembership(['n1', 'n2']);
-  world.run(2 * max);
-  world.heal();
+  cluster.run(2 * max);
+  cluster.heal();
   const { term } = leader;
-  world.run(6 * max);
+  cluster.run(6 * max);
   assert.equal(leader.role, 'leader');
   assert.equal(leader.term, term);
 });
 
 test('membership survives a restart, a snapshot, and a second snapshot', () => {
   const settings = { ...testSettings, snapshotEntries: 5, trailingEntries: 0 };
-  const world = TestCluster.of(three, { settings });
-  const leader = world.elect('n1');
+  const cluster = TestCluster.of(three, { settings });
+  const leader = cluster.elect('n1');
   leader.changeMembership(['n1', 'n2'], ['n3']);
-  world.run(max);
+  cluster.run(max);
   for (let round = 1; round <= 2; round++) {
     for (let i = 0; i < 6; i++) leader.propose(`${round}.${i}`);
-    world.run(4);
+    cluster.run(4);
   }
   assert.ok(leader.raft.status().snapshotIndex > 10, 'two snapshots were taken');
   leader.crash();

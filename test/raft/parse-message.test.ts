@@ -36,8 +36,8 @@ test('every message that a cluster sends survives JSON unchanged', () => {
         const text = JSON.stringify(fields, (_name, value) =>
           value instanceof Uint8Array ? new TextDecoder().decode(value) : value,
         );
-        const carried = JSON.parse(text);
-        const parsed = parseMessage(kind, from, to, carried, format);
+        const decoded = JSON.parse(text);
+        const parsed = parseMessage(kind, from, to, decoded, format);
         assert.ok(parsed.ok, parsed.ok ? '' : parsed.fault);
         assert.deepEqual(parsed.message, message);
       }
@@ -95,7 +95,7 @@ test('parseMessage rejects invalid contents with an error that names the field',
     ...append,
     entries: [{ ...append.entries[0], ...entry }],
   });
-  const faults: [Message<string>['kind'], Record<string, unknown>, RegExp][] = [
+  const cases: [Message<string>['kind'], Record<string, unknown>, RegExp][] = [
     ['appendRequest', { ...append, term: -1 }, /term must be a non-negative integer/],
     ['appendRequest', { ...append, term: 1.5 }, /term must be a non-negative integer/],
     ['appendRequest', { ...append, term: '3' }, /term must be a non-negative integer/],
@@ -158,7 +158,7 @@ test('parseMessage rejects invalid contents with an error that names the field',
     ['preVoteRequest', { term: 2, lastLogIndex: 0, lastLogTerm: 0 }, /round must be/],
     ['preVoteResponse', { term: 2, round: 1 }, /granted must be a boolean/],
   ];
-  for (const [kind, fields, fault] of faults) {
+  for (const [kind, fields, fault] of cases) {
     assert.match(parse(kind, fields) ?? 'accepted', fault, `${kind} ${JSON.stringify(fields)}`);
   }
 });

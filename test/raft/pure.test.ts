@@ -127,14 +127,15 @@ test('isUpToDate compares the last term, then the last index (exhaustive, up to 
       if (shifted.every((term, i) => term >= (shifted[i - 1] ?? 0))) logs.push(shifted);
     }
   }
-  for (const own of logs) {
+  for (const voterLog of logs) {
     for (const other of logs) {
-      const [ownTerm, otherTerm] = [own.at(-1) ?? 0, other.at(-1) ?? 0];
-      const expected = otherTerm > ownTerm || (otherTerm === ownTerm && other.length >= own.length);
+      const [voterTerm, otherTerm] = [voterLog.at(-1) ?? 0, other.at(-1) ?? 0];
+      const expected =
+        otherTerm > voterTerm || (otherTerm === voterTerm && other.length >= voterLog.length);
       assert.equal(
-        isUpToDate(createLog(entriesOf(own)), asTerm(otherTerm), asLogIndex(other.length)),
+        isUpToDate(createLog(entriesOf(voterLog)), asTerm(otherTerm), asLogIndex(other.length)),
         expected,
-        `${other} against ${own}`,
+        `${other} against ${voterLog}`,
       );
     }
   }
@@ -142,10 +143,10 @@ test('isUpToDate compares the last term, then the last index (exhaustive, up to 
 
 test('log backtracking never skips past the last matching entry (all small pairs of logs)', () => {
   // Leader and follower share a prefix and then differ; terms grow along each log.
-  for (const ownTerms of sequences(4, 4)) {
-    for (const otherTerms of sequences(4, 4)) {
-      const leader = ownTerms.map((term) => term + 1).sort();
-      const follower = otherTerms.map((term) => term + 1).sort();
+  for (const leaderTerms of sequences(4, 4)) {
+    for (const followerTerms of sequences(4, 4)) {
+      const leader = leaderTerms.map((term) => term + 1).sort();
+      const follower = followerTerms.map((term) => term + 1).sort();
       let common = 0;
       while (common < 4 && leader[common] === follower[common]) common++;
       const leaderLog = createLog(entriesOf(leader));
@@ -202,11 +203,11 @@ test('countKnown recognizes existing entries by index and term', () => {
 });
 
 test('the random generator is reproducible from its seed and covers its range', () => {
-  const draw = (seed: number) => {
+  const sample = (seed: number) => {
     const random = createRandom(seed);
     return Array.from({ length: 1000 }, () => nextInteger(random, 10, 20));
   };
-  assert.deepEqual(draw(7), draw(7));
-  assert.notDeepEqual(draw(7), draw(8));
-  assert.deepEqual([...new Set(draw(7))].sort(), [10, 11, 12, 13, 14, 15, 16, 17, 18, 19]);
+  assert.deepEqual(sample(7), sample(7));
+  assert.notDeepEqual(sample(7), sample(8));
+  assert.deepEqual([...new Set(sample(7))].sort(), [10, 11, 12, 13, 14, 15, 16, 17, 18, 19]);
 });

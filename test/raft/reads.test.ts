@@ -13,14 +13,17 @@ import { message, TestCluster, TestNode, testSettings } from './cluster.ts';
 const three = ['n1', 'n2', 'n3'];
 const five = ['n1', 'n2', 'n3', 'n4', 'n5'];
 
-function leading(voters: readonly string[] = three): { cluster: TestCluster; leader: TestNode } {
+function clusterWithLeader(voters: readonly string[] = three): {
+  cluster: TestCluster;
+  leader: TestNode;
+} {
   const cluster = TestCluster.of(voters);
   const leader = cluster.elect('n1');
   leader.effects.length = 0;
   return { cluster, leader };
 }
 
-function heartbeatAnswer(from: string, round: number, matchIndex = 1): HeartbeatResponse {
+function heartbeatResponse(from: string, round: number, matchIndex = 1): HeartbeatResponse {
   return message<HeartbeatResponse>(from, 'n1', {
     kind: 'heartbeatResponse',
     term: asTerm(1),
@@ -30,7 +33,7 @@ function heartbeatAnswer(from: string, round: number, matchIndex = 1): Heartbeat
 }
 
 test('a read uses the commit index at its arrival as its read index, and is ready after one heartbeat round (6.4)', () => {
-  const { cluster, leader } = leading();
+  const { cluster, leader } = clusterWithLeader();
   leader.propose('a');
   cluster.settle();
   const requestId = leader.read();
@@ -40,32 +43,32 @@ test('a read uses the commit index at its arrival as its read index, and is read
 });
 
 test('a read needs heartbeat responses from a quorum, not just from one follower', () => {
-  const { leader } = leading(five);
+  const { leader } = clusterWithLeader(five);
   leader.read();
   const round = leader.takeSent('heartbeatRequest')[0]?.round ?? 0;
-  leader.receive(heartbeatAnswer('n2', round));
-  leader.receive(heartbeatAnswer('n2', round));
+  leader.receive(heartbeatResponse('n2', round));
+  leader.receive(heartbeatResponse('n2', round));
   assert.deepEqual(leader.take('readReady'), [], 'two of five voters are not a quorum');
-  leader.receive(heartbeatAnswer('n3', round));
+  leader.receive(heartbeatResponse('n3', round));
   assert.equal(leader.take('readReady').length, 1);
 });
 
 test('responses to a heartbeat round that began before a read do not confirm it', () => {
-  const { leader } = leading();
+  const { leader } = clusterWithLeader();
   leader.tick(testSettings.heartbeatTicks);
   const earlier = leader.takeSent('heartbeatRequest')[0]?.round ?? 0;
   leader.read();
   const later = leader.takeSent('heartbeatRequest')[0]?.round ?? 0;
   assert.ok(later > earlier);
-  leader.receive(heartbeatAnswer('n2', earlier));
-  leader.receive(heartbeatAnswer('n3', earlier));
+  leader.receive(heartbeatResponse('n2', earlier));
+  leader.receive(heartbeatResponse('n3', earlier));
   assert.deepEqual(leader.take('readReady'), []);
-  leader.receive(heartbeatAnswer('n3', later));
+  leader.receive(heartbeatResponse('n3', later));
   assert.equal(leader.take('readReady').length, 1);
 });
 
 test('one heartbeat round confirms all pending reads', () => {
-  const { cluster, leader } = leading();
+  const { cluster, leader } = clusterWithLeader();
   leader.outgoing.length = 0;
   for (let i = 0; i < 10; i++) {
     leader.raft.step({
@@ -84,7 +87,7 @@ test('one heartbeat round confirms all pending reads', () => {
 });
 
 test('append responses confirm reads, as heartbeat responses do', () => {
-  const { cluster, leader } = leading();
+  const { cluster, leader } = clusterWithLeader();
   leader.outgoing.length = 0;
   leader.raft.step({
     kind: 'read',
@@ -124,7 +127,7 @@ test('a leader serves no read until it commits an entry in its term (6.4)', () =
 });
 
 test('drain returns the apply effect for a read index before its readReady effect', () => {
-  const { cluster, leader } = leading();
+  const { cluster, leader } = clusterWithLeader();
   leader.propose('a');
   leader.read();
   cluster.settle();
@@ -153,8 +156,13 @@ test('voters added while a read is pending take part in confirming that read', (
 test('reads waiting for a follower to catch up count towards maxPendingReads', () => {
   const follower = new TestNode('n2', three, { settings: { ...testSettings, maxPendingReads: 2 } });
   const term = asTerm(1);
-  const beat = { kind: 'heartbeatRequest', term, commitIndex: asLogIndex(0), round: 1 } as const;
-  follower.receive(message<HeartbeatRequest>('n1', 'n2', beat));
+  const heartbeat = {
+    kind: 'heartbeatRequest',
+    term,
+    commitIndex: asLogIndex(0),
+    round: 1,
+  } as const;
+  follower.receive(message<HeartbeatRequest>('n1', 'n2', heartbeat));
   for (const expected of [[], [], ['overloaded']]) {
     follower.read();
     assert.deepEqual(
@@ -162,13 +170,13 @@ test('reads waiting for a follower to catch up count towards maxPendingReads', (
       expected,
     );
     const sequence = follower.takeSent('readIndexRequest').at(-1)?.sequence ?? 0;
-    const answer = { kind: 'readIndexResponse', term, sequence, index: asLogIndex(5) } as const;
-    follower.receive(message<ReadIndexResponse>('n1', 'n2', answer));
+    const response = { kind: 'readIndexResponse', term, sequence, index: asLogIndex(5) } as const;
+    follower.receive(message<ReadIndexResponse>('n1', 'n2', response));
   }
 });
 
 test('reads at a deposed leader fail instead of returning stale data', () => {
-  const { cluster, leader } = leading();
+  const { cluster, leader } = clusterWithLeader();
   cluster.isolate('n1');
   const requestId = leader.read();
   cluster.run(testSettings.electionTimeoutTicks.min);
@@ -183,7 +191,7 @@ test('reads at a deposed leader fail instead of returning stale data', () => {
 });
 
 test('a pending read is rejected when the leader steps down, and is never served later', () => {
-  const { cluster, leader } = leading();
+  const { cluster, leader } = clusterWithLeader();
   cluster.isolate('n1');
   const requestId = leader.read();
   cluster.run(testSettings.electionTimeoutTicks.min);
@@ -193,7 +201,7 @@ test('a pending read is rejected when the leader steps down, and is never served
 });
 
 test('a leader that was deposed without knowing it cannot confirm a read', () => {
-  const { cluster, leader } = leading(five);
+  const { cluster, leader } = clusterWithLeader(five);
   // Partition n1 and n2 from the other nodes, which elect n3 and commit a write.
   for (const left of ['n1', 'n2']) {
     for (const right of ['n3', 'n4', 'n5']) {

@@ -17,19 +17,19 @@ const { min, max } = testSettings.electionTimeoutTicks;
 
 test("a follower that becomes the sole voter still respects the leader's lease", () => {
   const settings = { ...testSettings, leaseReads: true };
-  const world = TestCluster.of(['n1', 'n2'], { settings });
-  const leader = world.elect('n1');
-  world.run(4);
-  const other = world.node('n2');
+  const cluster = TestCluster.of(['n1', 'n2'], { settings });
+  const leader = cluster.elect('n1');
+  cluster.run(4);
+  const other = cluster.node('n2');
   leader.changeMembership(['n2']);
   for (let i = 0; i < 20 && other.raft.status().membership.voters.length > 1; i++) {
-    world.deliverRound();
+    cluster.deliverRound();
   }
   for (let i = 0; i < 20 && other.raft.status().membership.outgoing.length > 0; i++) {
-    world.deliverRound();
+    cluster.deliverRound();
   }
   assert.equal(leader.role, 'leader', 'n1 does not know yet that the change is committed');
-  world.isolate('n1');
+  cluster.isolate('n1');
   other.tick(min - 1);
   assert.equal(other.role, 'follower', 'n2 does not campaign while n1 may hold a lease');
 });
@@ -48,7 +48,7 @@ test('snapshot chunks from two different leaders are never combined', () => {
   const node = new TestNode('n3', three);
   const membership = { index: asLogIndex(0), membership: node.raft.status().membership };
   const snapshot = { index: asLogIndex(5), term: asTerm(1), membership };
-  const part = (from: string, term: number, offset: number): SnapshotRequest =>
+  const chunk = (from: string, term: number, offset: number): SnapshotRequest =>
     message<SnapshotRequest>(from, 'n3', {
       kind: 'snapshotRequest',
       term: asTerm(term),
@@ -58,12 +58,12 @@ test('snapshot chunks from two different leaders are never combined', () => {
       data: new TextEncoder().encode('12345'),
       isLast: false,
     });
-  node.receive(part('n1', 1, 0));
+  node.receive(chunk('n1', 1, 0));
   node.takeSent('snapshotResponse');
-  node.receive(part('n2', 2, 5));
-  const [answer] = node.takeSent('snapshotResponse');
+  node.receive(chunk('n2', 2, 5));
+  const [response] = node.takeSent('snapshotResponse');
   assert.deepEqual(
-    answer?.result,
+    response?.result,
     { kind: 'expects', offset: 0 },
     'the transfer restarts at offset 0',
   );
@@ -76,20 +76,20 @@ test('a leader under load does not replace the snapshot that it is sending', () 
     trailingEntries: 2,
     maxSnapshotChunkBytes: 100,
   };
-  const world = TestCluster.of(three, { settings });
-  const leader = world.elect('n1');
-  world.isolate('n3');
+  const cluster = TestCluster.of(three, { settings });
+  const leader = cluster.elect('n1');
+  cluster.isolate('n3');
   let command = 0;
-  const work = () => {
+  const proposeAndTick = () => {
     leader.propose(`c${command++}`);
-    for (const node of world.nodes) node.tick();
-    world.deliverRound();
-    world.deliverRound();
+    for (const node of cluster.nodes) node.tick();
+    cluster.deliverRound();
+    cluster.deliverRound();
   };
-  for (let i = 0; i < 40; i++) work();
-  world.heal();
-  const behind = world.node('n3');
-  for (let i = 0; i < 60; i++) work();
+  for (let i = 0; i < 40; i++) proposeAndTick();
+  cluster.heal();
+  const behind = cluster.node('n3');
+  for (let i = 0; i < 60; i++) proposeAndTick();
   assert.ok(
     behind.effects.some(({ kind }) => kind === 'restore'),
     'the snapshot transfer completes while the leader keeps appending',
@@ -97,18 +97,18 @@ test('a leader under load does not replace the snapshot that it is sending', () 
 });
 
 test('a responsive new voter that makes no progress does not block membership changes forever', () => {
-  const world = new TestCluster([...three, 'n4'].map((id) => new TestNode(id, three)));
-  const leader = world.elect('n1');
+  const cluster = new TestCluster([...three, 'n4'].map((id) => new TestNode(id, three)));
+  const leader = cluster.elect('n1');
   leader.changeMembership(three, ['n4']);
-  world.run(max);
-  world.node('n4').instantDisk = false; // from now on nothing is ever written
+  cluster.run(max);
+  cluster.node('n4').instantDisk = false; // from now on nothing is ever written
   leader.propose('x');
   leader.changeMembership([...three, 'n4']);
-  world.run(testSettings.maxCatchUpRounds * max + 2 * max);
+  cluster.run(testSettings.maxCatchUpRounds * max + 2 * max);
   const refusals = leader.take('refuse').map(({ refusal }) => refusal.kind);
   assert.deepEqual(refusals, ['learnerTooSlow']);
   leader.changeMembership(three);
-  world.run(max);
+  cluster.run(max);
   assert.deepEqual(leader.raft.status().membership.learners, []);
 });
 
@@ -116,16 +116,16 @@ test('a high-latency learner does not increase the election timeout of the voter
   const ids = [...three, 'n4'];
   const settings = { ...testSettings, electionTimeoutTicks: { min, max: 20 * max } };
   const nodes = ids.map((id) => new TestNode(id, three, { settings, learners: ['n4'] }));
-  const world = new TestCluster(nodes);
-  const leader = world.elect('n1');
+  const cluster = new TestCluster(nodes);
+  const leader = cluster.elect('n1');
   const late: Parameters<TestNode['receive']>[0][][] = [];
   for (let tick = 0; tick < 200; tick++) {
     for (const node of nodes) node.tick();
     for (let round = 0; round < 3; round++) {
-      late.push(world.node('n4').outgoing.splice(0));
-      world.deliverRound();
+      late.push(cluster.node('n4').outgoing.splice(0));
+      cluster.deliverRound();
     }
-    for (const answer of late.length > 60 ? (late.shift() ?? []) : []) leader.receive(answer);
+    for (const response of late.length > 60 ? (late.shift() ?? []) : []) leader.receive(response);
   }
   assert.equal(leader.raft.status().electionTicks, min);
 });
@@ -152,11 +152,11 @@ test('a follower adopts a longer election timeout from appends', () => {
 
 test("an append that conflicts with the snapshot's last entry is dropped", () => {
   const settings = { ...testSettings, snapshotEntries: 3, trailingEntries: 0 };
-  const world = TestCluster.of(three, { settings });
-  const leader = world.elect('n1');
+  const cluster = TestCluster.of(three, { settings });
+  const leader = cluster.elect('n1');
   for (const command of ['a', 'b', 'c']) leader.propose(command);
-  world.run(3);
-  const node = world.node('n2');
+  cluster.run(3);
+  const node = cluster.node('n2');
   const { firstIndex, lastIndex } = node.raft.status();
   assert.ok(firstIndex > 2, 'the log begins with a snapshot');
   node.effects.length = 0;
@@ -180,28 +180,30 @@ test('a removed leader sends TimeoutNow only to a voter with the complete log', 
   const nodes = ids.map(
     (id) => new TestNode(id, ids, { settings: { ...testSettings, priority: id === 'n4' ? 1 : 0 } }),
   );
-  const world = new TestCluster(nodes);
-  const leader = world.elect('n1');
-  world.run(3);
-  world.cut('n1', 'n4');
+  const cluster = new TestCluster(nodes);
+  const leader = cluster.elect('n1');
+  cluster.run(3);
+  cluster.cut('n1', 'n4');
   leader.changeMembership(['n2', 'n3', 'n4']);
   for (let i = 0; i < 40 && leader.role === 'leader'; i++) {
     if (i % 4 === 3) for (const node of nodes) node.tick();
-    world.deliverRound();
+    cluster.deliverRound();
   }
   assert.notEqual(leader.role, 'leader');
-  const told = leader.outgoing.filter(({ kind }) => kind === 'timeoutNow').map(({ to }) => to);
+  const recipients = leader.outgoing
+    .filter(({ kind }) => kind === 'timeoutNow')
+    .map(({ to }) => to);
   assert.ok(
-    !told.includes(asNodeId('n4')),
-    `TimeoutNow was sent to ${told}, but n4, despite its priority, lacks the last entries`,
+    !recipients.includes(asNodeId('n4')),
+    `TimeoutNow was sent to ${recipients}, but n4, despite its priority, lacks the last entries`,
   );
 });
 
 test('a lease remains valid when many heartbeat rounds start within one round trip', () => {
   const settings = { ...testSettings, leaseReads: true };
-  const world = TestCluster.of(three, { settings });
-  const leader = world.elect('n1');
-  world.run(3);
+  const cluster = TestCluster.of(three, { settings });
+  const leader = cluster.elect('n1');
+  cluster.run(3);
   const read = (id: number, consistency: 'linearizable' | 'linearizableByLease') =>
     leader.step({ kind: 'read', requestId: asRequestId(id), consistency });
   for (let i = 0; i < 600; i++) read(1000 + i, 'linearizable');

@@ -39,7 +39,7 @@ function follower(log: readonly number[]): TestNode {
   return new TestNode('n1', three, { hardState: { term: 5 }, log });
 }
 
-function answerTo(node: TestNode, request: AppendRequest<string>): AppendResult | undefined {
+function appendResultOf(node: TestNode, request: AppendRequest<string>): AppendResult | undefined {
   node.outgoing.length = 0;
   node.receive(request);
   return node.takeSent('appendResponse')[0]?.result;
@@ -57,14 +57,14 @@ test('a follower accepts an append only if its log matches prevIndex and prevTer
     [[], [1, 1], 'inconsistent'],
   ];
   for (const [log, prev, kind] of table) {
-    const result = answerTo(follower(log), append({ prev }));
+    const result = appendResultOf(follower(log), append({ prev }));
     assert.equal(result?.kind, kind, `log ${log}, prev ${prev}`);
   }
 });
 
 test('a follower truncates its log from the first conflicting entry (Figure 2, step 3)', () => {
   const node = follower([1, 1, 2, 2, 2]);
-  answerTo(node, append({ prev: [2, 1], terms: [2, 3] }));
+  appendResultOf(node, append({ prev: [2, 1], terms: [2, 3] }));
   assert.deepEqual(node.log, [1, 1, 2, 3]);
   assert.deepEqual(
     node.durable.entries.map((entry) => entry.term),
@@ -75,7 +75,7 @@ test('a follower truncates its log from the first conflicting entry (Figure 2, s
 
 test('an append that ends before the end of the log does not shrink it', () => {
   const node = follower([1, 1, 2, 2]);
-  const result = answerTo(node, append({ prev: [0, 0], terms: [1, 1] }));
+  const result = appendResultOf(node, append({ prev: [0, 0], terms: [1, 1] }));
   assert.deepEqual(node.log, [1, 1, 2, 2]);
   assert.deepEqual(result, { kind: 'accepted', matchIndex: 2 });
 });
@@ -91,11 +91,11 @@ test('duplicates and reordered appends delete nothing', () => {
 test("a follower commits only up to the last entry known to match the leader's log (5.3)", () => {
   const node = follower([1, 1, 2, 2]);
   // The two trailing term 2 entries may be stale. An empty append at index 2 proves a match only up to index 2.
-  answerTo(node, append({ prev: [2, 1], commit: 4 }));
+  appendResultOf(node, append({ prev: [2, 1], commit: 4 }));
   assert.equal(node.commitIndex, 2);
-  answerTo(node, append({ prev: [2, 1], terms: [5], commit: 3 }));
+  appendResultOf(node, append({ prev: [2, 1], terms: [5], commit: 3 }));
   assert.equal(node.commitIndex, 3);
-  answerTo(node, append({ prev: [1, 1], commit: 1 }));
+  appendResultOf(node, append({ prev: [1, 1], commit: 1 }));
   assert.equal(node.commitIndex, 3, 'the commit index never decreases');
 });
 
@@ -155,13 +155,13 @@ test('a follower ignores a second node that claims to lead the same term', () =>
 
 test('an append rejection echoes prevIndex and includes a conflict hint', () => {
   const node = follower([1, 1, 4, 4, 4]);
-  assert.deepEqual(answerTo(node, append({ prev: [5, 3], round: 7 })), {
+  assert.deepEqual(appendResultOf(node, append({ prev: [5, 3], round: 7 })), {
     kind: 'inconsistent',
     prevIndex: 5,
     hintIndex: 2,
     hintTerm: 1,
   });
-  assert.deepEqual(answerTo(node, append({ prev: [9, 4] })), {
+  assert.deepEqual(appendResultOf(node, append({ prev: [9, 4] })), {
     kind: 'inconsistent',
     prevIndex: 9,
     hintIndex: 5,
@@ -234,18 +234,18 @@ test('log backtracking takes one round trip per divergent term, regardless of it
   const voter = new TestNode('n3', three, { hardState: { term: 9 } });
   const cluster = new TestCluster([leader, subject, voter]);
   leader.timeOut();
-  let refusals = 0;
+  let rejections = 0;
   for (let round = 0; round < 100 && cluster.deliverRound() > 0; round++) {
-    refusals += subject.outgoing.filter(
+    rejections += subject.outgoing.filter(
       (sent) => sent.kind === 'appendResponse' && sent.result.kind === 'inconsistent',
     ).length;
   }
   assert.deepEqual(subject.log, leader.log);
-  assert.ok(refusals <= 4, `${refusals} rejected appends`);
+  assert.ok(rejections <= 4, `${rejections} rejected appends`);
 });
 
 /** A leader of term 1 with n2 in replicate mode and no messages in flight. */
-function leading(settings = testSettings): { cluster: TestCluster; leader: TestNode } {
+function clusterWithLeader(settings = testSettings): { cluster: TestCluster; leader: TestNode } {
   const cluster = TestCluster.of(three, { settings });
   const leader = cluster.elect('n1');
   cluster.settle();
@@ -278,7 +278,7 @@ function refusal(from: string, prevIndex: number, hint: [number, number]): Appen
 }
 
 test('appends are pipelined: each carries only new entries and is sent without waiting for an ack', () => {
-  const { leader } = leading();
+  const { leader } = clusterWithLeader();
   for (const command of ['a', 'b', 'c']) leader.propose(command);
   const toN2 = leader.takeSent('appendRequest').filter(({ to }) => to === 'n2');
   assert.deepEqual(
@@ -292,7 +292,7 @@ test('appends are pipelined: each carries only new entries and is sent without w
 });
 
 test('proposals between two drains are batched into one append per follower', () => {
-  const { leader } = leading();
+  const { leader } = clusterWithLeader();
   for (let i = 1; i <= 10; i++) {
     leader.raft.step({
       kind: 'propose',
@@ -313,7 +313,7 @@ test('proposals between two drains are batched into one append per follower', ()
 });
 
 test('maxInflightAppends limits unacknowledged appends, and an ack frees a slot', () => {
-  const { leader } = leading({ ...testSettings, maxInflightAppends: 2 });
+  const { leader } = clusterWithLeader({ ...testSettings, maxInflightAppends: 2 });
   for (let i = 0; i < 5; i++) leader.propose(`c${i}`);
   const sent = leader.takeSent('appendRequest').filter(({ to }) => to === 'n2');
   assert.equal(sent.length, 2);
@@ -327,7 +327,7 @@ test('maxInflightAppends limits unacknowledged appends, and an ack frees a slot'
 });
 
 test('maxInflightBytes limits the size of unacknowledged appends', () => {
-  const { leader } = leading({ ...testSettings, maxInflightBytes: 1000 });
+  const { leader } = clusterWithLeader({ ...testSettings, maxInflightBytes: 1000 });
   for (let i = 0; i < 5; i++) leader.propose(`c${i}`, 600);
   const sent = leader.takeSent('appendRequest').filter(({ to }) => to === 'n2');
   assert.equal(sent.length, 2, 'the second append crosses the limit, the third has to wait');
@@ -336,7 +336,11 @@ test('maxInflightBytes limits the size of unacknowledged appends', () => {
 });
 
 test('an append is limited in entries and bytes, but an oversized entry is still sent', () => {
-  const { leader } = leading({ ...testSettings, maxAppendEntries: 3, maxAppendBytes: 100 });
+  const { leader } = clusterWithLeader({
+    ...testSettings,
+    maxAppendEntries: 3,
+    maxAppendBytes: 100,
+  });
   for (const bytes of [10, 10, 10, 10, 60, 60, 5000]) {
     leader.raft.step({
       kind: 'propose',
@@ -352,7 +356,7 @@ test('an append is limited in entries and bytes, but an oversized entry is still
 });
 
 test('a leader retransmits after losing a whole window of appends', () => {
-  const { cluster, leader } = leading();
+  const { cluster, leader } = clusterWithLeader();
   cluster.isolate('n2');
   for (let i = 0; i < 3; i++) leader.propose(`c${i}`);
   cluster.settle();
@@ -376,7 +380,7 @@ test('a lost probe is retransmitted when a later heartbeat is acknowledged', () 
 });
 
 test('an out-of-order append is rejected, and the leader retransmits immediately', () => {
-  const { leader, cluster } = leading();
+  const { leader, cluster } = clusterWithLeader();
   leader.propose('a');
   leader.propose('b');
   const [a, b] = leader.takeSent('appendRequest').filter(({ to }) => to === 'n2');
@@ -395,7 +399,7 @@ test('an out-of-order append is rejected, and the leader retransmits immediately
 });
 
 test('a leader ignores stale append rejections and acks', () => {
-  const { leader } = leading();
+  const { leader } = clusterWithLeader();
   leader.propose('a');
   leader.receive(acceptance('n2', 2));
   const before = leader.raft.status().peers;
@@ -409,14 +413,14 @@ test('a leader ignores stale append rejections and acks', () => {
 });
 
 test('a leader ignores an ack beyond the end of its log', () => {
-  const { leader } = leading();
+  const { leader } = clusterWithLeader();
   leader.receive(acceptance('n2', 99));
   assert.equal(leader.take('drop').at(-1)?.reason, 'impossible');
   assert.equal(leader.commitIndex, 1);
 });
 
 test('a heartbeat response confirms entries whose acks were lost', () => {
-  const { leader, cluster } = leading();
+  const { leader, cluster } = clusterWithLeader();
   leader.propose('a');
   cluster.cut('n2', 'n1');
   cluster.cut('n3', 'n1');
@@ -428,7 +432,7 @@ test('a heartbeat response confirms entries whose acks were lost', () => {
 });
 
 test('a follower that restarts learns the commit index even if nothing is proposed', () => {
-  const { leader, cluster } = leading();
+  const { leader, cluster } = clusterWithLeader();
   leader.propose('a');
   cluster.run(testSettings.heartbeatTicks);
   const n2 = cluster.node('n2');
@@ -440,7 +444,7 @@ test('a follower that restarts learns the commit index even if nothing is propos
 });
 
 test('a leader contacts its followers at least once per heartbeat interval (5.2)', () => {
-  const { leader } = leading();
+  const { leader } = clusterWithLeader();
   for (let i = 0; i < 5; i++) {
     leader.tick(testSettings.heartbeatTicks - 1);
     assert.deepEqual(leader.takeSent('heartbeatRequest'), []);
@@ -459,7 +463,7 @@ test('an overloaded leader rejects proposals without appending them', () => {
     { ...testSettings, maxUncommittedEntries: 3 },
     { ...testSettings, maxUncommittedBytes: 30 },
   ]) {
-    const { leader } = leading(settings);
+    const { leader } = clusterWithLeader(settings);
     for (let i = 0; i < 3; i++) leader.propose(`c${i}`, 10);
     assert.equal(leader.take('refuse').length, 0);
     const length = leader.log.length;

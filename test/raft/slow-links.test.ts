@@ -12,7 +12,7 @@ const three = ['n1', 'n2', 'n3'];
 const large = 100_000;
 
 interface Fixture {
-  readonly world: TestCluster;
+  readonly cluster: TestCluster;
   readonly leader: TestNode;
   readonly follower: TestNode;
   /** All entries sent to n2 so far, including retransmissions. */
@@ -22,15 +22,15 @@ interface Fixture {
 }
 
 function setUp(): Fixture {
-  const world = TestCluster.of(three);
-  const leader = world.elect('n1');
-  world.run(3);
+  const cluster = TestCluster.of(three);
+  const leader = cluster.elect('n1');
+  cluster.run(3);
   const sent: string[] = [];
   const late: Parameters<TestNode['receive']>[0][] = [];
-  const follower = world.node('n2');
-  const carry = (isLate: () => boolean): void => {
+  const follower = cluster.node('n2');
+  const deliver = (isLate: () => boolean): void => {
     for (const message of leader.outgoing.splice(0)) {
-      if (message.to !== 'n2') world.node(message.to).receive(message);
+      if (message.to !== 'n2') cluster.node(message.to).receive(message);
       else {
         late.push(message);
         if (message.kind !== 'appendRequest') continue;
@@ -41,7 +41,7 @@ function setUp(): Fixture {
     }
     if (!isLate()) for (const message of late.splice(0)) follower.receive(message);
     for (const id of ['n2', 'n3']) {
-      for (const message of world.node(id).outgoing.splice(0)) {
+      for (const message of cluster.node(id).outgoing.splice(0)) {
         if (message.to === 'n1') leader.receive(message);
       }
     }
@@ -50,10 +50,10 @@ function setUp(): Fixture {
     for (let tick = 0; tick < ticks; tick++) {
       leader.tick();
       // Deliver requests, responses, and the messages that the responses trigger.
-      for (let round = 0; round < 4; round++) carry(isLate);
+      for (let round = 0; round < 4; round++) deliver(isLate);
     }
   };
-  return { world, leader, follower, sent, run };
+  return { cluster, leader, follower, sent, run };
 }
 
 const timeout = testSettings.electionTimeoutTicks.min;
@@ -83,15 +83,15 @@ test("entries waiting for a follower's slow disk are not retransmitted", () => {
 });
 
 test("a new leader does not retransmit entries that are waiting for a follower's slow disk", () => {
-  const { world, leader, follower, sent, run } = setUp();
-  world.isolate('n2');
+  const { cluster, leader, follower, sent, run } = setUp();
+  cluster.isolate('n2');
   for (const command of ['a', 'b', 'c']) leader.propose(command, large);
-  world.run(2);
+  cluster.run(2);
   // n1 restarts and is elected by n3, so it starts by probing n2's log.
   leader.crash();
   leader.timeOut();
-  world.settle();
-  world.heal();
+  cluster.settle();
+  cluster.heal();
   follower.instantDisk = false;
   run(5 * timeout);
   follower.instantDisk = true;
@@ -108,12 +108,12 @@ test('a leader retransmits only those in-flight entries that were lost', () => {
   const { leader, follower, sent, run } = setUp();
   leader.propose('a', large);
   run(0);
-  const answers: Parameters<TestNode['receive']>[0][] = [];
+  const responses: Parameters<TestNode['receive']>[0][] = [];
   const [first] = leader.outgoing.splice(0).filter(({ to }) => to === 'n2');
   assert.ok(first?.kind === 'appendRequest');
   follower.receive(first);
-  answers.push(...follower.outgoing.splice(0));
-  assert.equal(answers.length, 1, 'n2 sends one response, which the test drops');
+  responses.push(...follower.outgoing.splice(0));
+  assert.equal(responses.length, 1, 'n2 sends one response, which the test drops');
   for (const command of ['b', 'c']) leader.propose(command, large);
   leader.outgoing.splice(0);
   run(2 * timeout);
@@ -123,38 +123,38 @@ test('a leader retransmits only those in-flight entries that were lost', () => {
 
 test('a snapshot chunk in transit on a slow link is not retransmitted', () => {
   const settings = { ...testSettings, snapshotEntries: 3, trailingEntries: 0 };
-  const world = TestCluster.of(three, { settings });
-  const leader = world.elect('n1');
-  world.isolate('n3');
+  const cluster = TestCluster.of(three, { settings });
+  const leader = cluster.elect('n1');
+  cluster.isolate('n3');
   for (const command of ['a', 'b', 'c', 'd']) leader.propose(command);
-  world.run(3);
-  world.heal();
-  const parts: string[] = [];
+  cluster.run(3);
+  cluster.heal();
+  const chunks: string[] = [];
   for (let tick = 0; tick < 8 * timeout; tick++) {
     leader.tick();
     for (const message of leader.outgoing.splice(0)) {
-      if (message.to === 'n2') world.node('n2').receive(message);
-      else if (message.kind === 'appendRequest') world.node('n3').receive(message);
-      else if (message.kind === 'snapshotRequest') parts.push(`from ${message.offset}`);
+      if (message.to === 'n2') cluster.node('n2').receive(message);
+      else if (message.kind === 'appendRequest') cluster.node('n3').receive(message);
+      else if (message.kind === 'snapshotRequest') chunks.push(`from ${message.offset}`);
     }
     for (const message of [
-      ...world.node('n2').outgoing.splice(0),
-      ...world.node('n3').outgoing.splice(0),
+      ...cluster.node('n2').outgoing.splice(0),
+      ...cluster.node('n3').outgoing.splice(0),
     ]) {
       if (message.to === 'n1') leader.receive(message);
     }
   }
-  assert.deepEqual(parts, ['from 0']);
+  assert.deepEqual(chunks, ['from 0']);
 });
 
 test('a probe append omits large entries, so that repeated probes do not send them twice', () => {
-  const { world, leader, follower, sent, run } = setUp();
-  world.isolate('n2');
+  const { cluster, leader, follower, sent, run } = setUp();
+  cluster.isolate('n2');
   leader.propose('small');
-  world.run(2 * timeout);
+  cluster.run(2 * timeout);
   leader.propose('a', large);
-  world.run(timeout);
-  world.heal();
+  cluster.run(timeout);
+  cluster.heal();
   follower.instantDisk = false;
   run(3 * timeout);
   follower.instantDisk = true;
@@ -180,43 +180,43 @@ test('small entries are not retransmitted within the measured timeout of a high-
   assert.deepEqual([copies(0), copies(5 * timeout)], [2, 1]);
 });
 
-for (const fate of ['late', 'lost'] as const) {
-  test(`a large snapshot chunk that is ${fate} is delivered only once`, () => {
+for (const delivery of ['late', 'lost'] as const) {
+  test(`a large snapshot chunk that is ${delivery} is delivered only once`, () => {
     const settings = {
       ...testSettings,
       snapshotEntries: 3,
       trailingEntries: 0,
       maxSnapshotChunkBytes: large,
     };
-    const world = TestCluster.of(three, { settings });
-    const [leader, follower] = [world.elect('n1'), world.node('n3')];
-    world.isolate('n3');
+    const cluster = TestCluster.of(three, { settings });
+    const [leader, follower] = [cluster.elect('n1'), cluster.node('n3')];
+    cluster.isolate('n3');
     for (const letter of 'abcd') leader.propose(letter.repeat(10_000));
-    world.run(3);
-    world.heal();
-    const bulk: SnapshotRequest[] = [];
-    let crossedBytes = 0;
+    cluster.run(3);
+    cluster.heal();
+    const heldChunks: SnapshotRequest[] = [];
+    let deliveredBytes = 0;
     for (let tick = 0; tick < 12 * timeout; tick++) {
       leader.tick();
       // Heartbeats overtake the snapshot chunks.
       for (const message of leader.outgoing.splice(0)) {
-        if (message.kind === 'snapshotRequest') bulk.push(message);
-        else world.node(message.to).receive(message);
+        if (message.kind === 'snapshotRequest') heldChunks.push(message);
+        else cluster.node(message.to).receive(message);
       }
-      if (tick === 8 * timeout && fate === 'lost') bulk.shift();
-      for (const part of tick >= 8 * timeout ? bulk.splice(0) : []) {
-        crossedBytes += part.data.length;
-        follower.receive(part);
+      if (tick === 8 * timeout && delivery === 'lost') heldChunks.shift();
+      for (const chunk of tick >= 8 * timeout ? heldChunks.splice(0) : []) {
+        deliveredBytes += chunk.data.length;
+        follower.receive(chunk);
       }
-      for (const node of [world.node('n2'), follower]) {
+      for (const node of [cluster.node('n2'), follower]) {
         for (const message of node.outgoing.splice(0))
           if (message.to === 'n1') leader.receive(message);
       }
     }
     const snapshotBytes = follower.durable.snapshot?.data.length ?? 0;
     assert.ok(
-      snapshotBytes > 10_000 && crossedBytes < snapshotBytes + 20,
-      `${crossedBytes} bytes delivered`,
+      snapshotBytes > 10_000 && deliveredBytes < snapshotBytes + 20,
+      `${deliveredBytes} bytes delivered`,
     );
     assert.equal(follower.commitIndex, leader.commitIndex);
   });
@@ -224,7 +224,7 @@ for (const fate of ['late', 'lost'] as const) {
 
 test('the in-flight window starts small and grows only as appends are accepted', () => {
   const { leader, sent, run } = setUp();
-  const sentOf = (count: number): number => {
+  const sentWithoutAck = (count: number): number => {
     sent.length = 0;
     for (let made = 0; made < count; made++) leader.propose('a', large);
     run(2, () => true);
@@ -233,5 +233,5 @@ test('the in-flight window starts small and grows only as appends are accepted',
     assert.equal(sent.length, count);
     return atOnce;
   };
-  assert.deepEqual([sentOf(10), sentOf(10)], [3, 10]);
+  assert.deepEqual([sentWithoutAck(10), sentWithoutAck(10)], [3, 10]);
 });

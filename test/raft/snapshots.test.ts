@@ -13,52 +13,56 @@ const settings = {
 const { max } = settings.electionTimeoutTicks;
 
 /** Returns a cluster in which n3 was partitioned while the other nodes committed entries and compacted their logs. */
-function leftBehind(): { world: TestCluster; leader: TestNode; behind: TestNode } {
-  const world = TestCluster.of(three, { settings });
-  const leader = world.elect('n1');
-  world.isolate('n3');
+function clusterWithLaggingNode(): { cluster: TestCluster; leader: TestNode; behind: TestNode } {
+  const cluster = TestCluster.of(three, { settings });
+  const leader = cluster.elect('n1');
+  cluster.isolate('n3');
   for (let i = 0; i < 25; i++) {
     leader.propose(`c${i}`);
-    world.run(1);
+    cluster.run(1);
   }
-  world.heal();
-  return { world, leader, behind: world.node('n3') };
+  cluster.heal();
+  return { cluster, leader, behind: cluster.node('n3') };
 }
 
 const commandsOf = (node: TestNode) => node.applied.map(({ command }) => command);
 
 test('reaching snapshotEntries triggers a snapshot, and compaction keeps the trailing entries', () => {
-  const { leader } = leftBehind();
+  const { leader } = clusterWithLaggingNode();
   const { snapshotIndex, firstIndex, appliedIndex } = leader.raft.status();
   assert.ok(appliedIndex - snapshotIndex < 10);
   assert.equal(firstIndex, snapshotIndex - settings.trailingEntries + 1);
 });
 
 test('reaching snapshotBytes triggers a snapshot, even with few entries', () => {
-  const heavy = { ...settings, snapshotEntries: 1000, snapshotBytes: 100 };
-  const world = TestCluster.of(three, { settings: heavy });
-  const leader = world.elect('n1');
+  const sizeLimited = { ...settings, snapshotEntries: 1000, snapshotBytes: 100 };
+  const cluster = TestCluster.of(three, { settings: sizeLimited });
+  const leader = cluster.elect('n1');
   leader.propose('x', 60);
   leader.propose('y', 60);
-  world.run(3);
+  cluster.run(3);
   assert.equal(leader.raft.status().snapshotIndex, 3);
 });
 
 test('a manually requested snapshot is taken once an entry after the previous snapshot is applied', () => {
   const leader = TestCluster.of(['n1'], { settings }).elect('n1');
-  const taken = (): number => leader.raft.status().snapshotIndex;
+  const latestSnapshotIndex = (): number => leader.raft.status().snapshotIndex;
   leader.step({ kind: 'snapshotWanted' });
-  assert.equal(taken(), 1);
+  assert.equal(latestSnapshotIndex(), 1);
   leader.step({ kind: 'snapshotWanted' });
-  assert.equal(taken(), 1);
+  assert.equal(latestSnapshotIndex(), 1);
   for (const command of ['x', 'y']) leader.propose(command);
-  assert.equal(taken(), 2);
+  assert.equal(latestSnapshotIndex(), 2);
 });
 
 test('trailingBytes limits the entries kept before a snapshot', () => {
   const kept = [undefined, 1000].map((trailingBytes) => {
-    const heavy = { ...settings, snapshotBytes: 100, ...(trailingBytes && { trailingBytes }) };
-    const leader = TestCluster.of(['n1'], { settings: heavy }).elect('n1');
+    const sizeLimited = {
+      ...settings,
+      snapshotBytes: 100,
+      ...(trailingBytes && { trailingBytes }),
+    };
+    const leader = TestCluster.of(['n1'], { settings: sizeLimited }).elect('n1');
     leader.propose('x', 60);
     leader.propose('y', 60);
     const { snapshotIndex, firstIndex } = leader.raft.status();
@@ -68,28 +72,28 @@ test('trailingBytes limits the entries kept before a snapshot', () => {
 });
 
 test('a follower that needs compacted entries receives a chunked snapshot, then later entries', () => {
-  const { world, leader, behind } = leftBehind();
-  world.run(3 * max);
+  const { cluster, leader, behind } = clusterWithLaggingNode();
+  cluster.run(3 * max);
   assert.ok(behind.effects.some(({ kind }) => kind === 'restore'));
   assert.deepEqual(commandsOf(behind), commandsOf(leader));
-  const parts = behind.effects.filter((it) => it.kind === 'persist' && it.snapshotChunk !== null);
-  assert.ok(parts.length > 2, `${parts.length} chunks`);
+  const chunks = behind.effects.filter((it) => it.kind === 'persist' && it.snapshotChunk !== null);
+  assert.ok(chunks.length > 2, `${chunks.length} chunks`);
 });
 
 test('heartbeats continue during a snapshot transfer, and lost chunks are retransmitted', () => {
-  const { world, leader, behind } = leftBehind();
+  const { cluster, leader, behind } = clusterWithLaggingNode();
   let heartbeats = 0;
   for (let tick = 0; tick < 40 * max && behind.commitIndex < leader.commitIndex; tick++) {
-    for (const node of world.nodes) node.tick();
+    for (const node of cluster.nodes) node.tick();
     const lost = tick % 3 === 0 ? ['snapshotRequest'] : tick % 3 === 1 ? ['snapshotResponse'] : [];
-    for (const node of world.nodes) {
+    for (const node of cluster.nodes) {
       heartbeats += node.outgoing.filter(
         ({ kind, to }) => kind === 'heartbeatRequest' && to === 'n3',
       ).length;
       const kept = node.outgoing.filter(({ kind }) => !lost.includes(kind));
       node.outgoing.splice(0, node.outgoing.length, ...kept);
     }
-    world.deliverRound();
+    cluster.deliverRound();
   }
   assert.deepEqual(commandsOf(behind), commandsOf(leader));
   assert.ok(heartbeats > 10);
@@ -97,24 +101,24 @@ test('heartbeats continue during a snapshot transfer, and lost chunks are retran
 });
 
 test('a snapshot transfer restarts from the beginning after the follower crashes', () => {
-  const { world, leader, behind } = leftBehind();
-  for (let i = 0; i < 200 && behind.raft.save().snapshots.receiving === null; i++) world.run(0);
+  const { cluster, leader, behind } = clusterWithLaggingNode();
+  for (let i = 0; i < 200 && behind.raft.save().snapshots.receiving === null; i++) cluster.run(0);
   for (let i = 0; i < 40 && behind.raft.save().snapshots.receiving === null; i++) {
-    for (const node of world.nodes) node.tick();
-    world.deliverRound();
+    for (const node of cluster.nodes) node.tick();
+    cluster.deliverRound();
   }
   assert.notEqual(behind.raft.save().snapshots.receiving, null);
   behind.crash();
-  world.run(4 * max);
+  cluster.run(4 * max);
   assert.deepEqual(commandsOf(behind), commandsOf(leader));
 });
 
 test('a follower skips snapshot bytes that it already has only if they directly follow the last written chunk', () => {
-  const { world, behind } = leftBehind();
+  const { cluster, behind } = clusterWithLaggingNode();
   const receiving = () => behind.raft.save().snapshots.receiving;
   for (let i = 0; i < 40 && receiving() === null; i++) {
-    for (const node of world.nodes) node.tick();
-    world.deliverRound();
+    for (const node of cluster.nodes) node.tick();
+    cluster.deliverRound();
   }
   const { snapshot, nextOffset: from } = receiving() ?? assert.fail('no chunk has arrived');
   const known = { kind: 'snapshotKnown', index: snapshot.index, from, to: from + 9 } as const;
@@ -126,11 +130,11 @@ test('a follower skips snapshot bytes that it already has only if they directly 
 });
 
 test('a snapshot is restored when it is durable, and not before', () => {
-  const { world, leader, behind } = leftBehind();
+  const { cluster, leader, behind } = clusterWithLaggingNode();
   behind.instantDisk = false;
   for (let i = 0; i < 200 * max; i++) {
-    for (const node of world.nodes) node.tick();
-    world.settle();
+    for (const node of cluster.nodes) node.tick();
+    cluster.settle();
     if (behind.raft.save().snapshots.installing !== null) break;
     behind.sync(1);
   }
@@ -143,45 +147,45 @@ test('a snapshot is restored when it is durable, and not before', () => {
   behind.crash();
   assert.equal(behind.raft.status().snapshotIndex, 0, 'the unsynced snapshot is lost in the crash');
   behind.instantDisk = true;
-  world.run(4 * max);
+  cluster.run(4 * max);
   assert.deepEqual(commandsOf(behind), commandsOf(leader));
 });
 
 test('a node restarts from its snapshot and the entries after it', () => {
-  const { world, leader } = leftBehind();
+  const { cluster, leader } = clusterWithLaggingNode();
   const before = commandsOf(leader);
   leader.crash();
   assert.deepEqual(commandsOf(leader), before.slice(0, leader.raft.status().snapshotIndex));
-  world.run(4 * max);
+  cluster.run(4 * max);
   assert.deepEqual(commandsOf(leader).slice(0, before.length), before);
 });
 
 test('a proposal fails with outcomeUnknown if a received snapshot covers its index', () => {
-  const world = TestCluster.of(three, { settings });
-  const old = world.elect('n1');
-  world.isolate('n1');
+  const cluster = TestCluster.of(three, { settings });
+  const old = cluster.elect('n1');
+  cluster.isolate('n1');
   const requestId = old.propose('lost');
-  world.run(3 * max);
-  const [leader] = world.leaders;
+  cluster.run(3 * max);
+  const [leader] = cluster.leaders;
   assert.ok(leader !== undefined && leader !== old);
   for (let i = 0; i < 25; i++) {
     leader.propose(`c${i}`);
-    world.run(1);
+    cluster.run(1);
   }
-  world.heal();
-  world.run(3 * max);
+  cluster.heal();
+  cluster.run(3 * max);
   const refusal = old.take('refuse').find((it) => it.requestId === requestId)?.refusal;
   assert.deepEqual(refusal, { kind: 'outcomeUnknown', definite: false });
 });
 
 test('a chunk read from an old snapshot is not sent as part of a newer snapshot', () => {
-  const { world, leader } = leftBehind();
+  const { cluster, leader } = clusterWithLaggingNode();
   // The driver does not find the snapshot, and the leader continues waiting for it.
   leader.durable.snapshot = null;
-  world.run(max);
-  const wanted = leader.take('readSnapshot').at(-1);
-  assert.ok(wanted !== undefined);
-  const { peer, snapshotIndex, offset } = wanted;
+  cluster.run(max);
+  const readRequest = leader.take('readSnapshot').at(-1);
+  assert.ok(readRequest !== undefined);
+  const { peer, snapshotIndex, offset } = readRequest;
   const part = { offset, data: new TextEncoder().encode('old'), isLast: true };
   const older = { ...part, snapshotIndex: asLogIndex(snapshotIndex - 1) };
   leader.step({ kind: 'snapshotRead', peer, chunk: older });
@@ -204,15 +208,15 @@ test('a chunk read from an old snapshot is not sent as part of a newer snapshot'
 });
 
 test('while a snapshot is being sent to a follower, a new snapshot request is deferred unless it is urgent', () => {
-  const { world, leader, behind } = leftBehind();
+  const { cluster, leader, behind } = clusterWithLaggingNode();
   for (let i = 0; i < 40 && behind.raft.save().snapshots.receiving === null; i++) {
-    for (const node of world.nodes) node.tick();
-    world.deliverRound();
+    for (const node of cluster.nodes) node.tick();
+    cluster.deliverRound();
   }
   const { snapshotIndex } = leader.raft.status();
-  world.isolate('n3');
+  cluster.isolate('n3');
   leader.propose('x');
-  world.run(1);
+  cluster.run(1);
   for (const isUrgent of [false, true]) {
     leader.step({ kind: 'snapshotWanted', isUrgent });
     assert.equal(leader.raft.status().snapshotIndex > snapshotIndex, isUrgent);
@@ -220,23 +224,23 @@ test('while a snapshot is being sent to a follower, a new snapshot request is de
 });
 
 test('snapshotPreferred sends a snapshot instead of entries, unless the follower already has them', () => {
-  const world = TestCluster.of(three, { settings: { ...settings, trailingEntries: 100 } });
-  const leader = world.elect('n1');
-  world.isolate('n3');
+  const cluster = TestCluster.of(three, { settings: { ...settings, trailingEntries: 100 } });
+  const leader = cluster.elect('n1');
+  cluster.isolate('n3');
   for (let i = 0; i < 15; i++) {
     leader.propose(`c${i}`);
-    world.run(1);
+    cluster.run(1);
   }
   const { snapshotIndex, firstIndex } = leader.raft.status();
   assert.equal(firstIndex, 1);
   for (const peer of ['n2', 'n3']) leader.step({ kind: 'snapshotPreferred', peer: asNodeId(peer) });
-  world.heal();
-  world.run(2 * max);
+  cluster.heal();
+  cluster.run(2 * max);
   const restored = (id: string) =>
-    world
+    cluster
       .node(id)
       .take('restore')
       .map((it) => it.snapshot.index);
   assert.deepEqual([restored('n2'), restored('n3')], [[], [snapshotIndex]]);
-  assert.equal(world.node('n3').raft.status().appliedIndex, leader.raft.status().appliedIndex);
+  assert.equal(cluster.node('n3').raft.status().appliedIndex, leader.raft.status().appliedIndex);
 });

@@ -91,18 +91,18 @@ test('entries applied before a snapshot was installed do not count towards the n
     snapshotBytes: 1000,
     trailingEntries: 0,
   };
-  const world = TestCluster.of(three, { settings });
-  const leader = world.elect('n1');
-  const behind = world.node('n3');
+  const cluster = TestCluster.of(three, { settings });
+  const leader = cluster.elect('n1');
+  const behind = cluster.node('n3');
   const propose = (count: number, bytes: number): void => {
     for (let at = 0; at < count; at++) leader.propose('x', bytes);
-    world.run(4);
+    cluster.run(4);
   };
   propose(1, 900);
-  world.isolate('n3');
+  cluster.isolate('n3');
   propose(20, 10);
-  world.heal();
-  world.run(30);
+  cluster.heal();
+  cluster.run(30);
   assert.equal(behind.take('restore').length, 1);
   propose(2, 100);
   assert.equal(behind.commitIndex, leader.commitIndex);
@@ -110,19 +110,19 @@ test('entries applied before a snapshot was installed do not count towards the n
 });
 
 test('a heartbeat response overtaken by an ack is not mistaken for a follower restart', () => {
-  const world = TestCluster.of(three);
-  const leader = world.elect('n1');
-  const follower = world.node('n2');
-  world.run(3);
+  const cluster = TestCluster.of(three);
+  const leader = cluster.elect('n1');
+  const follower = cluster.node('n2');
+  cluster.run(3);
   while (!leader.outgoing.some(({ kind }) => kind === 'heartbeatRequest')) leader.tick();
-  for (const message of leader.outgoing.splice(0)) world.node(message.to).receive(message);
+  for (const message of leader.outgoing.splice(0)) cluster.node(message.to).receive(message);
   const late = follower.outgoing.splice(0);
   assert.deepEqual(
     late.map(({ kind }) => kind),
     ['heartbeatResponse'],
   );
   leader.propose('a');
-  world.settle();
+  cluster.settle();
   for (const message of late) leader.receive(message);
   assert.deepEqual(leader.takeSent('appendRequest'), []);
 });

@@ -20,13 +20,13 @@ import { type Command, message, TestCluster, TestNode, winPreVote } from './clus
 class SlowNetwork {
   readonly nodes: readonly TestNode[];
   /** The node whose messages are lost, in both directions. */
-  lost: string | null = null;
+  isolatedNode: string | null = null;
   /** The receiver of each message so far. */
   readonly receivers: string[] = [];
   readonly #delayTicks: (random: Random) => number;
   readonly #random = createRandom(7);
   #now = 0;
-  #underway: { readonly at: number; readonly message: Message<Command> }[] = [];
+  #inFlight: { readonly at: number; readonly message: Message<Command> }[] = [];
 
   constructor(ids: readonly string[], delayTicks: (random: Random) => number) {
     this.#delayTicks = delayTicks;
@@ -46,12 +46,12 @@ class SlowNetwork {
     for (;;) {
       for (const message of this.nodes.flatMap((node) => node.outgoing.splice(0))) {
         this.receivers.push(message.to);
-        if (message.from === this.lost || message.to === this.lost) continue;
-        this.#underway.push({ at: this.#now + this.#delayTicks(this.#random), message });
+        if (message.from === this.isolatedNode || message.to === this.isolatedNode) continue;
+        this.#inFlight.push({ at: this.#now + this.#delayTicks(this.#random), message });
       }
-      const due = this.#underway.filter(({ at }) => at < this.#now + 1);
+      const due = this.#inFlight.filter(({ at }) => at < this.#now + 1);
       if (due.length === 0) return;
-      this.#underway = this.#underway.filter((it) => !due.includes(it));
+      this.#inFlight = this.#inFlight.filter((it) => !due.includes(it));
       for (const { message } of due) {
         this.nodes.find(({ id }) => id === message.to)?.receive(message);
       }
@@ -68,7 +68,7 @@ class SlowNetwork {
 }
 
 const three = ['n1', 'n2', 'n3'];
-const minutes = 6000;
+const ticksPerMinute = 6000;
 
 for (const delayMs of [1, 10, 50, 100, 200, 300]) {
   test(`with ${delayMs} ms one-way latency, a leader is elected quickly and lasts ten minutes`, () => {
@@ -76,7 +76,7 @@ for (const delayMs of [1, 10, 50, 100, 200, 300]) {
     network.run(600);
     assert.equal(network.leaders.length, 1);
     const { term } = network;
-    network.run(10 * minutes);
+    network.run(10 * ticksPerMinute);
     assert.equal(network.term, term, 'no spurious election occurs');
     assert.equal(network.leaders.length, 1);
   });
@@ -89,7 +89,7 @@ for (const meanMs of [20, 50, 100]) {
     network.run(1000);
     assert.equal(network.leaders.length, 1);
     const { term } = network;
-    network.run(10 * minutes);
+    network.run(10 * ticksPerMinute);
     assert.equal(network.term, term, 'no spurious election occurs');
   });
 }
@@ -148,19 +148,19 @@ test("a process stall raises the leader's election timeout, which decays within 
   network.run(1000);
   const [leader] = network.leaders;
   const timeouts = (): number[] => network.nodes.map((node) => node.raft.status().electionTicks);
-  const holdUp = (lateTicks: number): void => {
+  const stall = (lateTicks: number): void => {
     leader?.step({ kind: 'tick', lateTicks });
     network.run(100);
   };
-  holdUp(20);
+  stall(20);
   // Expect the 16-tick keep-alive interval plus twice the stall estimate, which is half the length of a first stall.
   for (const ticks of timeouts()) assert.ok(ticks > 30 && ticks <= 36, `${ticks}`);
-  for (let time = 0; time < 10; time++) holdUp(20);
+  for (let time = 0; time < 10; time++) stall(20);
   for (const ticks of timeouts()) assert.ok(ticks > 48 && ticks <= 56, `${ticks}`);
   // A single long pause does not imply a slow process, so the measured stall is capped at 28 ticks.
-  for (let time = 0; time < 10; time++) holdUp(5000);
+  for (let time = 0; time < 10; time++) stall(5000);
   for (const ticks of timeouts()) assert.ok(ticks > 62 && ticks <= 72, `${ticks}`);
-  network.run(minutes);
+  network.run(ticksPerMinute);
   assert.deepEqual(timeouts(), [idleTicks, idleTicks, idleTicks]);
 });
 
@@ -211,14 +211,14 @@ test('a pre-vote against a live leader raises the election timeout for a few sec
 test('an unreachable follower is sent no more messages than a responsive one', () => {
   const network = new SlowNetwork(three, () => 0);
   network.run(1000);
-  const away = network.nodes.find(({ role }) => role === 'follower')?.id ?? null;
+  const unreachableId = network.nodes.find(({ role }) => role === 'follower')?.id ?? null;
   const countIn = (ticks: number): number => {
     network.receivers.length = 0;
     network.run(ticks);
-    return network.receivers.filter((to) => to === away).length;
+    return network.receivers.filter((to) => to === unreachableId).length;
   };
   const healthy = countIn(1000);
-  network.lost = away;
+  network.isolatedNode = unreachableId;
   network.run(100);
   const count = countIn(1000);
   assert.ok(

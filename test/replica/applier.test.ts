@@ -52,33 +52,34 @@ function withKeys(
 
 test('Applier saves a consistent snapshot in chunks while commands continue to be applied', async () => {
   const { clock, machine, applier, saved } = withKeys(20_000);
-  const asItWas = machine.snapshot();
-  const ended: (Error | null)[] = [];
-  applier.takeSnapshot(metaAt(7), (failure) => ended.push(failure));
+  const initialState = machine.snapshot();
+  const results: (Error | null)[] = [];
+  applier.takeSnapshot(metaAt(7), (failure) => results.push(failure));
   for (let key = 0; key < 20_000; key++) machine.apply({ kind: 'write', key, value: 'after' });
   assert.equal(saved.length, 0, 'saving takes several event loop turns');
   await clock.advance(100);
-  assert.deepEqual(ended, [null]);
-  assert.deepEqual(keyValueSnapshotFormat.decode(saved[0]?.data ?? new Uint8Array()), asItWas);
+  assert.deepEqual(results, [null]);
+  assert.deepEqual(keyValueSnapshotFormat.decode(saved[0]?.data ?? new Uint8Array()), initialState);
 });
 
 test('receiving a snapshot aborts the local snapshot in progress', async () => {
   const { clock, machine, applier, saved } = withKeys(20_000);
-  const ended: (Error | null)[] = [];
-  applier.takeSnapshot(metaAt(7), (failure) => ended.push(failure));
+  const results: (Error | null)[] = [];
+  applier.takeSnapshot(metaAt(7), (failure) => results.push(failure));
   applier.restore(metaAt(9), () => {});
   await clock.advance(100);
-  assert.match(String(ended[0]), /newer snapshot/);
+  assert.match(String(results[0]), /newer snapshot/);
   assert.equal(saved.length, 0, 'the older snapshot does not overwrite the received one');
   assert.equal(machine.size, 20_000);
 });
 
 test('Applier skips a snapshot when wantsSnapshot returns false', async () => {
   const { clock, applier, saved } = withKeys(10, (index) => index === 9);
-  const ended: (Error | null)[] = [];
-  for (const index of [7, 9]) applier.takeSnapshot(metaAt(index), (failure) => ended.push(failure));
+  const results: (Error | null)[] = [];
+  for (const index of [7, 9])
+    applier.takeSnapshot(metaAt(index), (failure) => results.push(failure));
   await clock.advance(100);
-  assert.deepEqual(ended.map(String), [
+  assert.deepEqual(results.map(String), [
     'Error: the snapshot was declined by wantsSnapshot',
     'null',
   ]);

@@ -5,7 +5,7 @@ import { type TestContext, test } from 'node:test';
 import { realClock } from '../../src/replica/index.ts';
 
 /** Returns the times of `count` calls by `realClock.every`, with timers that fire late and callbacks that take time. */
-function calls(
+function callTimesMs(
   { mock }: TestContext,
   count: number,
   ms: number,
@@ -38,13 +38,13 @@ test('realClock does not fire immediately for a delay beyond the setTimeout limi
 });
 
 test('a late call of realClock.every does not delay the following calls', (context) => {
-  const timesMs = calls(context, 20, 10, { lateMs: 0.5, busyMs: () => 4 });
+  const timesMs = callTimesMs(context, 20, 10, { lateMs: 0.5, busyMs: () => 4 });
   assert.equal(timesMs.at(-1), 200.5);
 });
 
 test('realClock.every skips missed intervals', (context) => {
   const busyMs = (call: number): number => (call === 2 ? 65 : 0);
-  const timesMs = calls(context, 4, 10, { lateMs: 0, busyMs });
+  const timesMs = callTimesMs(context, 4, 10, { lateMs: 0, busyMs });
   assert.deepEqual(timesMs, [10, 20, 85, 95]);
 });
 

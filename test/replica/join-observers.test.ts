@@ -3,12 +3,12 @@ import { test } from 'node:test';
 import { joinObservers, type Observer } from '../../src/replica/index.ts';
 
 test('joinObservers calls each observer in order with the same arguments', () => {
-  const told: string[] = [];
+  const calls: string[] = [];
   const named = (name: string): Observer => ({
-    onHalted: (reason, during) => void told.push(`${name}: ${reason}, ${during?.kind}`),
+    onHalted: (reason, during) => void calls.push(`${name}: ${reason}, ${during?.kind}`),
   });
   joinObservers(named('a'), {}, named('b')).onHalted?.('broken', { kind: 'tick' });
-  assert.deepEqual(told, ['a: broken, tick', 'b: broken, tick']);
+  assert.deepEqual(calls, ['a: broken, tick', 'b: broken, tick']);
 });
 
 test('joinObservers omits hooks that no observer implements', () => {
@@ -18,13 +18,13 @@ test('joinObservers omits hooks that no observer implements', () => {
 });
 
 test('joinObservers supports class instances as observers', () => {
-  class Counting implements Observer {
+  class CountingObserver implements Observer {
     calls = 0;
     onTimer(): void {
       this.calls++;
     }
   }
-  const [first, second] = [new Counting(), new Counting()];
+  const [first, second] = [new CountingObserver(), new CountingObserver()];
   joinObservers(first).onTimer?.(0);
   joinObservers(first, second).onTimer?.(0);
   assert.deepEqual([first.calls, second.calls], [2, 1]);

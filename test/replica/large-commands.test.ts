@@ -21,17 +21,17 @@ import { ThrottledNetwork } from './throttled-network.ts';
 const largeBytes = 900_000;
 const large = 'x'.repeat(largeBytes);
 
-type CountNode = RaftNode<string, void, number>;
+type CounterNode = RaftNode<string, void, number>;
 
 interface Cluster {
   readonly clock: VirtualClock;
   readonly network: ThrottledNetwork;
-  readonly leader: CountNode;
-  readonly followers: readonly CountNode[];
+  readonly leader: CounterNode;
+  readonly followers: readonly CounterNode[];
 }
 
 /** Starts three nodes whose state machine counts commands. Each node's bandwidth is `bytesPerMs`. */
-async function startCounts(bytesPerMs: number): Promise<Cluster> {
+async function startCounterCluster(bytesPerMs: number): Promise<Cluster> {
   const clock = new VirtualClock();
   const network = new ThrottledNetwork(bytesPerMs);
   const names = ['a', 'b', 'c'];
@@ -60,7 +60,7 @@ async function startCounts(bytesPerMs: number): Promise<Cluster> {
 }
 
 /** Advances time until all commands finish, and returns the highest latency of a small command during that time. */
-async function slowestSmall(
+async function maxSmallLatencyMs(
   { clock, leader, followers }: Cluster,
   burst: readonly Promise<unknown>[],
 ): Promise<number> {
@@ -89,13 +89,13 @@ for (const [bytesPerMs, slowestMs] of [
   deepUnless(bytesPerMs === 100_000)(
     `at ${bytesPerMs / 1000} MB/s large forwarded commands are sent once, and small commands overtake them`,
     async () => {
-      const cluster = await startCounts(bytesPerMs);
+      const cluster = await startCounterCluster(bytesPerMs);
       const [follower] = cluster.followers;
       const burst = Array.from({ length: 20 }, () => follower?.command(large) ?? Promise.reject());
-      const slowest = await slowestSmall(cluster, burst);
+      const slowest = await maxSmallLatencyMs(cluster, burst);
       // Each command travels to the leader, and from there to both followers.
-      const leastBytes = 3 * burst.length * largeBytes;
-      assert.ok(cluster.network.bytes < 1.05 * leastBytes, `${cluster.network.bytes} bytes`);
+      const minBytes = 3 * burst.length * largeBytes;
+      assert.ok(cluster.network.bytes < 1.05 * minBytes, `${cluster.network.bytes} bytes`);
       assert.ok(slowest < slowestMs, `a small command took ${slowest} ms`);
     },
   );
@@ -104,18 +104,18 @@ for (const [bytesPerMs, slowestMs] of [
 // A node adds a few bytes to each command.
 for (const bytes of [15_000, defaultThresholds.batchBytes - 100]) {
   integrationTest(`a command of ${bytes} bytes overtakes a burst of large ones`, async () => {
-    const cluster = await startCounts(100_000);
+    const cluster = await startCounterCluster(100_000);
     const [follower] = cluster.followers;
     assert.ok(follower !== undefined);
     const burst = Array.from({ length: 20 }, () => follower.command(large));
     const medium = follower.command('x'.repeat(bytes));
-    await slowestSmall(cluster, [...burst, medium]);
+    await maxSmallLatencyMs(cluster, [...burst, medium]);
     assert.ok((await medium) < burst.length / 2, `applied as command number ${await medium}`);
   });
 }
 
 integrationTest('after a disconnect, only lost large commands are retransmitted', async () => {
-  const cluster = await startCounts(10_000);
+  const cluster = await startCounterCluster(10_000);
   const { network, clock, followers } = cluster;
   const [follower, other] = followers;
   assert.ok(follower !== undefined && other !== undefined);
@@ -127,18 +127,18 @@ integrationTest('after a disconnect, only lost large commands are retransmitted'
     network.rejoin(other.id);
     await clock.advance(400);
   }
-  await slowestSmall(cluster, burst);
+  await maxSmallLatencyMs(cluster, burst);
   await clock.advance(2000);
-  const leastBytes = 3 * burst.length * largeBytes;
+  const minBytes = 3 * burst.length * largeBytes;
   // Each disconnect may lose the data in flight to the node: at most two commands.
-  const mostLost = 3 * 2 * largeBytes;
-  assert.ok(network.bytes < 1.05 * leastBytes + mostLost, `${network.bytes} bytes`);
+  const maxLostBytes = 3 * 2 * largeBytes;
+  assert.ok(network.bytes < 1.05 * minBytes + maxLostBytes, `${network.bytes} bytes`);
   assert.equal(other.status().commitIndex, cluster.leader.status().commitIndex);
 });
 
 test('a large command is retransmitted only if a status poll shows that the leader lacks it', async () => {
   const follower = await ScriptedFollower.start(1, new VirtualClock(), 5000);
-  await follower.open(7);
+  await follower.openSession(7);
   await follower.submit(add(1), 60_000);
   await follower.clock.advance(3000);
   const [, command] = follower.forwarded;
@@ -147,7 +147,7 @@ test('a large command is retransmitted only if a status poll shows that the lead
   for (const { id, attempt } of follower.statusPolls) {
     assert.deepEqual({ id, attempt }, { id: command?.id, attempt: command?.attempt });
   }
-  await follower.end(follower.statusPolls[0], { kind: 'unknown', reason: 'compacted' });
+  await follower.respond(follower.statusPolls[0], { kind: 'unknown', reason: 'compacted' });
   await follower.clock.advance(20);
   assert.equal(follower.forwarded.length, 3);
   assert.notEqual(follower.forwarded[2]?.attempt, command?.attempt);
@@ -157,7 +157,7 @@ test('a large command is retransmitted only if a status poll shows that the lead
 test('a large command that times out in the send queue is reported as refused', async () => {
   for (const isStopped of [true, false]) {
     const follower = await ScriptedFollower.start(1, new VirtualClock(), 1_500_000);
-    await follower.open(7);
+    await follower.openSession(7);
     const outcomes = [];
     for (const command of [1, 2, 3]) outcomes.push(await follower.submit(add(command), 500));
     await follower.clock.advance(100);
@@ -179,7 +179,7 @@ test('a large command that times out in the send queue is reported as refused', 
 
 test('a large command that timed out in the send queue does not block later commands', async () => {
   const follower = await ScriptedFollower.start(1, new VirtualClock(), 1_500_000);
-  await follower.open(7);
+  await follower.openSession(7);
   const first = await follower.submit(add(1), 1000);
   const second = await follower.submit(add(2), 300);
   await follower.submit(add(3), 60_000);
@@ -192,8 +192,8 @@ test('a large command that timed out in the send queue does not block later comm
 
 test('a large command that the leader rejects is not retransmitted on every tick', async () => {
   const follower = await ScriptedFollower.start(1, new VirtualClock(), 5000);
-  await follower.open(7);
-  follower.refuse = () => true;
+  await follower.openSession(7);
+  follower.shouldReject = () => true;
   await follower.submit(add(1), 60_000);
   await follower.clock.advance(1000);
   assert.ok(follower.forwarded.length <= 6, `${follower.forwarded.length} requests in one second`);
@@ -201,90 +201,93 @@ test('a large command that the leader rejects is not retransmitted on every tick
 });
 
 test('a leader answers a status poll for a forwarded command immediately only if it does not have the command', async () => {
-  const world = await withLeader(3);
-  const { leader, follower } = leaderAndFollower(world);
-  world.lose = ({ kind }) => kind === 'appendRequest';
+  const cluster = await withLeader(3);
+  const { leader, follower } = leaderAndFollower(cluster);
+  cluster.shouldDrop = ({ kind }) => kind === 'appendRequest';
   void follower.replica.submit(add(1), 900);
-  await world.clock.advance(20);
-  const request = world.sent.findLast(({ kind }) => kind === 'forwardRequest');
+  await cluster.clock.advance(20);
+  const request = cluster.sent.findLast(({ kind }) => kind === 'forwardRequest');
   assert.ok(request?.kind === 'forwardRequest' && request.command.kind === 'command');
   const { from, to, id, attempt, timeoutMs, command } = request;
   const { session, sequence } = command;
-  const question = { kind: 'forwardQuestion', from, to, id, attempt, timeoutMs } as const;
-  const answers = (): unknown[] => {
-    const found = world.sent.splice(0).filter(({ kind }) => kind === 'forwardResponse');
-    return found.map((answer) => answer.kind === 'forwardResponse' && answer.outcome.kind);
+  const statusPoll = { kind: 'forwardQuestion', from, to, id, attempt, timeoutMs } as const;
+  const responses = (): unknown[] => {
+    const found = cluster.sent.splice(0).filter(({ kind }) => kind === 'forwardResponse');
+    return found.map((response) => response.kind === 'forwardResponse' && response.outcome.kind);
   };
-  answers();
-  leader.replica.receive({ ...question, session, sequence });
-  assert.deepEqual(answers(), []);
-  leader.replica.receive({ ...question, session: session + 1, sequence });
-  leader.replica.receive({ ...question, session, sequence: sequence + 1 });
-  assert.deepEqual(answers(), ['unknown', 'unknown']);
+  responses();
+  leader.replica.receive({ ...statusPoll, session, sequence });
+  assert.deepEqual(responses(), []);
+  leader.replica.receive({ ...statusPoll, session: session + 1, sequence });
+  leader.replica.receive({ ...statusPoll, session, sequence: sequence + 1 });
+  assert.deepEqual(responses(), ['unknown', 'unknown']);
 });
 
 test('a status poll does not return "unknown" while the command\'s response may still be in transit', async () => {
-  const world = await withLeader(3);
-  const { leader, follower } = leaderAndFollower(world);
+  const cluster = await withLeader(3);
+  const { leader, follower } = leaderAndFollower(cluster);
   void follower.replica.submit(add(1), 900, 5000);
-  await world.clock.advance(20);
-  const request = world.sent.findLast(({ kind }) => kind === 'forwardRequest');
+  await cluster.clock.advance(20);
+  const request = cluster.sent.findLast(({ kind }) => kind === 'forwardRequest');
   assert.ok(request?.kind === 'forwardRequest' && request.command.kind === 'command');
   const { session, sequence } = request.command;
-  const answers = (): number => {
-    world.sent.length = 0;
+  const responses = (): number => {
+    cluster.sent.length = 0;
     leader.replica.receive({ ...request, kind: 'forwardQuestion', session, sequence });
-    return world.sent.length;
+    return cluster.sent.length;
   };
-  assert.equal(answers(), 0);
-  await world.clock.advance(2 * leader.replica.patienceMs() + 500);
-  assert.equal(answers(), 1);
+  assert.equal(responses(), 0);
+  await cluster.clock.advance(2 * leader.replica.patienceMs() + 500);
+  assert.equal(responses(), 1);
 });
 
 /** Options that evict every cached result immediately, as happens to very large results. */
-const forgetful = { isLargeResult: (total: number) => total > 100, limits: { maxResultBytes: 0 } };
+const noResultCache = {
+  isLargeResult: (total: number) => total > 100,
+  limits: { maxResultBytes: 0 },
+};
 
 for (const [size, bytes] of [
   ['small', 8],
   ['large', 5000],
 ] as const) {
   test(`the large result of a ${size} command is computed locally instead of being sent by the leader`, async () => {
-    const world = await withLeader(3, forgetful);
-    const { follower } = leaderAndFollower(world);
+    const cluster = await withLeader(3, noResultCache);
+    const { follower } = leaderAndFollower(cluster);
     const small = watch(follower.replica.submit(add(7), 60_000, bytes));
-    await world.clock.advance(100);
+    await cluster.clock.advance(100);
     assert.equal(resultOf(small()), 7);
     // The follower retries its command, because it gets no response for a while.
-    world.lose = ({ kind, to }) => kind === 'appendRequest' && to === follower.id;
-    world.sent.length = 0;
+    cluster.shouldDrop = ({ kind, to }) => kind === 'appendRequest' && to === follower.id;
+    cluster.sent.length = 0;
     const large = watch(follower.replica.submit(add(200), 60_000, bytes));
-    await world.clock.advance(3000);
+    await cluster.clock.advance(3000);
     assert.equal(large(), undefined);
-    world.lose = () => false;
-    await world.clock.advance(3000);
+    cluster.shouldDrop = () => false;
+    await cluster.clock.advance(3000);
     assert.equal(resultOf(large()), 207);
-    const answers = world.sent.flatMap((message) => {
+    const responses = cluster.sent.flatMap((message) => {
       const outcome = message.kind === 'forwardResponse' ? message.outcome : null;
       return outcome?.kind === 'done' ? [outcome.result.kind] : [];
     });
-    assert.ok(answers.length > 0, 'the retried command got a response');
-    assert.deepEqual([...new Set(answers)], ['forgotten']);
+    assert.ok(responses.length > 0, 'the retried command got a response');
+    assert.deepEqual([...new Set(responses)], ['forgotten']);
   });
 }
 
 test('an unapplied command is retried if result eviction has invalidated its sequence number', async () => {
-  const world = await withLeader(3, forgetful);
-  const { leader, follower } = leaderAndFollower(world);
+  const cluster = await withLeader(3, noResultCache);
+  const { leader, follower } = leaderAndFollower(cluster);
   const late: SumMessage[] = [];
-  world.lose = (message) => message.kind === 'forwardRequest' && late.push(message) > 0;
+  cluster.shouldDrop = (message) => message.kind === 'forwardRequest' && late.push(message) > 0;
   const outcome = watch(follower.replica.submit(add(5), 60_000));
-  await world.clock.advance(5);
-  world.lose = () => false;
+  await cluster.clock.advance(5);
+  cluster.shouldDrop = () => false;
   // Evicting this cached result makes the session reject all lower sequence numbers.
-  assert.equal(resultOf(await submit(world, follower, add(7), 20)), 7);
+  assert.equal(resultOf(await submit(cluster, follower, add(7), 20)), 7);
   const [first] = late;
   assert.ok(first !== undefined && late.length === 1);
   leader.replica.receive(first);
-  await world.clock.advance(50);
+  await cluster.clock.advance(50);
   assert.equal(resultOf(outcome()), 12);
 });

@@ -86,15 +86,15 @@ test('a snapshot with files is received intact, wherever the previous transfer w
   const next = dataOf('newer', nextTable);
   const snapshot = {} as SnapshotMeta;
   for (let stop = 1; stop < old.length; stop++) {
-    const arriving = new IncomingSnapshot({ receive } as Partial<MachineFiles> as MachineFiles);
-    await arriving.receiveChunk({
+    const incoming = new IncomingSnapshot({ receive } as Partial<MachineFiles> as MachineFiles);
+    await incoming.receiveChunk({
       snapshot,
       offset: 0,
       data: old.subarray(0, stop),
       isLast: false,
     });
     const data = sentOf(next, nextTable);
-    const stored = await arriving.receiveChunk({ snapshot, offset: 0, data, isLast: true });
+    const stored = await incoming.receiveChunk({ snapshot, offset: 0, data, isLast: true });
     assert.deepEqual(stored?.data, next, `after ${stop} bytes`);
     assert.deepEqual(written, [...nextTable], `after ${stop} bytes`);
   }
@@ -114,15 +114,15 @@ test('a snapshot transfer may skip files that the receiver has, but not files th
       close: async () => {},
       write: async (name, at, { length }) => void written.push(`${name} ${at} ${length}`),
     });
-    const arriving = new IncomingSnapshot({ receive } as Partial<MachineFiles> as MachineFiles);
+    const incoming = new IncomingSnapshot({ receive } as Partial<MachineFiles> as MachineFiles);
     const take = (from: number, to: number): Promise<unknown> => {
       const part = { offset: from, data: sent.subarray(from, to), isLast: to === sent.length };
-      return arriving.receiveChunk({ snapshot: {} as SnapshotMeta, ...part });
+      return incoming.receiveChunk({ snapshot: {} as SnapshotMeta, ...part });
     };
     await take(0, start + 3);
-    assert.equal(arriving.known?.to, start + 20);
+    assert.equal(incoming.known?.to, start + 20);
     await take(start + offset, start + 30);
-    assert.equal(arriving.known, null);
+    assert.equal(incoming.known, null);
     assert.notEqual(await take(start + 30, start + 40), null);
     return written;
   };

@@ -7,7 +7,7 @@ import type { PeerMessage } from '../../src/replica/transport.ts';
 
 type Fields = { readonly kind: string; readonly [field: string]: unknown };
 
-const is = (earlier: Fields, later: Fields): boolean =>
+const isSuperseded = (earlier: Fields, later: Fields): boolean =>
   isOutdated(
     { term: 1, ...earlier } as unknown as PeerMessage<unknown, unknown>,
     { term: 1, ...later } as unknown as PeerMessage<unknown, unknown>,
@@ -15,23 +15,23 @@ const is = (earlier: Fields, later: Fields): boolean =>
 
 test('a queued heartbeat, commit hint or read index request is superseded by a later one from the same term', () => {
   for (const kind of ['commitHint', 'heartbeatRequest', 'heartbeatResponse', 'readIndexRequest']) {
-    assert.ok(is({ kind }, { kind }), kind);
-    assert.ok(!is({ kind, term: 1 }, { kind, term: 2 }), `${kind} of another term`);
+    assert.ok(isSuperseded({ kind }, { kind }), kind);
+    assert.ok(!isSuperseded({ kind, term: 1 }, { kind, term: 2 }), `${kind} of another term`);
   }
-  assert.ok(!is({ kind: 'heartbeatRequest' }, { kind: 'commitHint' }));
+  assert.ok(!isSuperseded({ kind: 'heartbeatRequest' }, { kind: 'commitHint' }));
 });
 
 test('a queued response is not superseded by one with a different kind of result', () => {
   const accepted = { kind: 'appendResponse', result: { kind: 'accepted', matchIndex: 3 } };
   const refused = { kind: 'appendResponse', result: { kind: 'inconsistent' } };
-  assert.ok(is(accepted, accepted));
-  assert.ok(!is(accepted, refused));
-  assert.ok(!is(refused, accepted));
+  assert.ok(isSuperseded(accepted, accepted));
+  assert.ok(!isSuperseded(accepted, refused));
+  assert.ok(!isSuperseded(refused, accepted));
 
   const index = { kind: 'readIndexResponse', index: 5 };
   const none = { kind: 'readIndexResponse', index: null };
-  assert.ok(is(index, index));
-  assert.ok(!is(index, none), 'a rejection does not supersede a granted read index');
+  assert.ok(isSuperseded(index, index));
+  assert.ok(!isSuperseded(index, none), 'a rejection does not supersede a granted read index');
 });
 
 test('queued appends, votes, and forwarded commands and their responses are never dropped as redundant', () => {
@@ -47,6 +47,6 @@ test('queued appends, votes, and forwarded commands and their responses are neve
     'snapshotResponse',
     'timeoutNow',
   ]) {
-    assert.ok(!is({ kind }, { kind }), kind);
+    assert.ok(!isSuperseded({ kind }, { kind }), kind);
   }
 });

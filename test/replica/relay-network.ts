@@ -25,7 +25,7 @@ export class RelayNetwork {
   copies = 1;
   delayMs = 1;
   /** How long a node takes to answer a request. */
-  answerMs = 0;
+  responseDelayMs = 0;
   /** The response timeout that the simulated network reports for each link. */
   responseTimeoutMs = 0;
   /** The extra latency of each link, keyed by `from>to`. */
@@ -50,16 +50,16 @@ export class RelayNetwork {
       nodes: this.nodes,
       clock: this.clock,
       life: this.#incarnations++,
-      sendOver: (to, packet) => this.#carry(id, to, packet),
-      encode: (letter) => letter,
-      decode: (_from, letter) => letter,
-      deliver: (letter) => this.#delivered(letter),
+      sendOver: (to, packet) => this.#transmit(id, to, packet),
+      encode: (message) => message,
+      decode: (_from, message) => message,
+      deliver: (message) => this.#onDelivered(message),
       onLost: (peer) => this.lost.push({ at: id, peer }),
       patienceMs: () => this.responseTimeoutMs,
     });
   }
 
-  #carry(from: NodeId, to: NodeId, packet: Packet<TestMessage>): void {
+  #transmit(from: NodeId, to: NodeId, packet: Packet<TestMessage>): void {
     this.packets++;
     if (packet.kind === 'survey') this.probePackets++;
     for (let copy = 0; copy < this.copies; copy++) {
@@ -70,21 +70,21 @@ export class RelayNetwork {
     }
   }
 
-  #delivered(letter: TestMessage): void {
-    this.delivered.push(letter);
-    if (letter.kind !== 'appendRequest') return;
-    const { from, to, text } = letter;
-    const answer = { kind: 'appendResponse', from: to, to: from, text } as const;
-    if (this.answerMs === 0) this.send(answer);
-    else this.clock.after(this.answerMs, () => this.send(answer));
+  #onDelivered(message: TestMessage): void {
+    this.delivered.push(message);
+    if (message.kind !== 'appendRequest') return;
+    const { from, to, text } = message;
+    const response = { kind: 'appendResponse', from: to, to: from, text } as const;
+    if (this.responseDelayMs === 0) this.send(response);
+    else this.clock.after(this.responseDelayMs, () => this.send(response));
   }
 
-  send(letter: TestMessage): void {
-    this.transports.get(letter.from)?.send(letter);
+  send(message: TestMessage): void {
+    this.transports.get(message.from)?.send(message);
   }
 
   /** Sends a request to each other node every 10 ms, as a busy leader does. */
-  async ask(leader: number, ms: number): Promise<void> {
+  async sendRequests(leader: number, ms: number): Promise<void> {
     for (let elapsed = 0; elapsed < ms; elapsed += 10) {
       const from = this.node(leader);
       for (const to of this.nodes) {
@@ -96,7 +96,7 @@ export class RelayNetwork {
   }
 
   /** Cuts the link between two nodes in both directions. */
-  separate(one: number, other: number): void {
+  cutLink(one: number, other: number): void {
     this.cut.add(`n${one}>n${other}`).add(`n${other}>n${one}`);
   }
 
@@ -105,14 +105,14 @@ export class RelayNetwork {
   }
 
   /** The number of responses from node `to` that have been delivered. */
-  answersOf(to: number): number {
+  responsesFrom(to: number): number {
     const id = this.node(to);
     return this.delivered.filter(({ kind, from }) => kind === 'appendResponse' && from === id)
       .length;
   }
 
   /** Clears the delivered messages and the packet counters. */
-  forget(): void {
+  resetCounts(): void {
     this.delivered.length = 0;
     this.packets = 0;
     this.probePackets = 0;

@@ -72,7 +72,7 @@ export interface ReplicaCluster {
   readonly clock: VirtualClock;
   readonly members: readonly Member[];
   /** Messages that satisfy this are lost. */
-  lose: (message: SumMessage) => boolean;
+  shouldDrop: (message: SumMessage) => boolean;
   /** All sent messages, including lost ones. */
   readonly sent: SumMessage[];
 }
@@ -102,10 +102,10 @@ export async function start(
   const clock = new VirtualClock();
   const ids = Array.from({ length: size }, (_, position) => `n${position + 1}`);
   const members: Member[] = [];
-  const world: ReplicaCluster = { clock, members, lose: () => false, sent: [] };
+  const cluster: ReplicaCluster = { clock, members, shouldDrop: () => false, sent: [] };
   for (const [position, id] of ids.entries()) {
     const machine = options.machine?.() ?? new Sum();
-    const ownClock = new NodeClock({ clock, rate: 1, deferMs: 0 });
+    const nodeClock = new NodeClock({ clock, rate: 1, deferMs: 0 });
     const replica = await Replica.start<number, 'sum', number>({
       id: asNodeId(id),
       membership: membershipOf(ids.slice(0, options.voters).map(asNodeId)),
@@ -115,15 +115,15 @@ export async function start(
       store: options.store?.(id) ?? new SumMemoryStore(),
       transport: {
         send(message) {
-          world.sent.push(message);
-          if (world.lose(message)) return;
+          cluster.sent.push(message);
+          if (cluster.shouldDrop(message)) return;
           clock.after(options.delayMs ?? 1, () => {
             const receiver = members.find((member) => member.id === message.to);
             receiver?.clock.perform(() => receiver.replica.receive(message));
           });
         },
       },
-      clock: ownClock,
+      clock: nodeClock,
       ...(options.observer === undefined ? {} : { observer: options.observer(id) }),
       ...(options.isLargeResult && { isLargeResult: options.isLargeResult }),
       ...(options.maxUnappliedBytes && { maxUnappliedBytes: options.maxUnappliedBytes }),
@@ -133,38 +133,38 @@ export async function start(
         ? {}
         : { maxOpenRequests: options.maxOpenRequests }),
     });
-    members.push({ id, replica, machine, clock: ownClock });
+    members.push({ id, replica, machine, clock: nodeClock });
   }
-  return world;
+  return cluster;
 }
 
 export async function withLeader(
   size: number,
   options: ReplicaClusterOptions = {},
 ): Promise<ReplicaCluster> {
-  const world = await start(size, options);
-  await world.clock.advance(1500);
-  assert.ok(leaderOf(world) !== undefined, 'a leader is elected within 1500 ms');
-  return world;
+  const cluster = await start(size, options);
+  await cluster.clock.advance(1500);
+  assert.ok(leaderOf(cluster) !== undefined, 'a leader is elected within 1500 ms');
+  return cluster;
 }
 
 export function leaderOf({ members }: ReplicaCluster): Member | undefined {
   return members.find(({ replica }) => replica.status().role === 'leader');
 }
 
-export function followersOf(world: ReplicaCluster): Member[] {
-  return world.members.filter((member) => member !== leaderOf(world));
+export function followersOf(cluster: ReplicaCluster): Member[] {
+  return cluster.members.filter((member) => member !== leaderOf(cluster));
 }
 
-export function leaderAndFollower(world: ReplicaCluster): { leader: Member; follower: Member } {
-  const leader = leaderOf(world);
-  const [follower] = followersOf(world);
+export function leaderAndFollower(cluster: ReplicaCluster): { leader: Member; follower: Member } {
+  const leader = leaderOf(cluster);
+  const [follower] = followersOf(cluster);
   assert.ok(leader !== undefined && follower !== undefined);
   return { leader, follower };
 }
 
-export function isolate(world: ReplicaCluster, member: Member): void {
-  world.lose = ({ from, to }) => from === member.id || to === member.id;
+export function isolate(cluster: ReplicaCluster, member: Member): void {
+  cluster.shouldDrop = ({ from, to }) => from === member.id || to === member.id;
 }
 
 /** Returns a getter for a request's outcome, which is undefined while it is pending. */
@@ -172,8 +172,8 @@ export function watch(
   promise: Promise<Outcome<number>> | undefined,
 ): () => Outcome<number> | undefined {
   let outcome: Outcome<number> | undefined;
-  void promise?.then((ended) => {
-    outcome = ended;
+  void promise?.then((settled) => {
+    outcome = settled;
   });
   return () => outcome;
 }
@@ -185,12 +185,12 @@ export function resultOf(outcome: Outcome<number> | undefined): number | undefin
 
 /** Submits an operation, advances time, and returns the outcome, or undefined if it is still pending. */
 export async function submit(
-  world: ReplicaCluster,
+  cluster: ReplicaCluster,
   member: Member,
   operation: Operation<number, 'sum'>,
   waitMs = 900,
 ): Promise<Outcome<number> | undefined> {
   const outcome = watch(member.replica.submit(operation, 900));
-  await world.clock.advance(waitMs);
+  await cluster.clock.advance(waitMs);
   return outcome();
 }

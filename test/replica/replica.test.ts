@@ -20,36 +20,36 @@ import {
 
 test('both leaders and followers serve commands and queries', async () => {
   // Before the first command, the log holds the leader's no-op and each node's openSession.
-  const world = await withLeader(3);
-  const { leader, follower } = leaderAndFollower(world);
-  assert.deepEqual(await submit(world, leader, add(2), 50), {
+  const cluster = await withLeader(3);
+  const { leader, follower } = leaderAndFollower(cluster);
+  assert.deepEqual(await submit(cluster, leader, add(2), 50), {
     kind: 'done',
     result: 2,
     index: 5,
   });
-  assert.deepEqual(await submit(world, follower, add(3), 50), {
+  assert.deepEqual(await submit(cluster, follower, add(3), 50), {
     kind: 'done',
     result: 5,
     index: 6,
   });
-  for (const member of world.members) {
-    const outcome = await submit(world, member, sum, 50);
+  for (const member of cluster.members) {
+    const outcome = await submit(cluster, member, sum, 50);
     assert.equal(resultOf(outcome), 5, member.id);
   }
-  await world.clock.advance(200);
-  for (const { machine, id } of world.members) assert.equal(machine.total, 5, id);
+  await cluster.clock.advance(200);
+  for (const { machine, id } of cluster.members) assert.equal(machine.total, 5, id);
 });
 
 test('under a stable leader, an operation takes the minimum number of message delays', async () => {
-  const world = await withLeader(3, { delayMs: 20 });
-  const { leader, follower } = leaderAndFollower(world);
+  const cluster = await withLeader(3, { delayMs: 20 });
+  const { leader, follower } = leaderAndFollower(cluster);
   const delaysOf = async (member: Member, operation: Operation<number, 'sum'>) => {
-    const startMs = world.clock.now();
+    const startMs = cluster.clock.now();
     let endMs = 0;
     void member.replica.submit(operation, 900).then(() => {
-      endMs = world.clock.now();
+      endMs = cluster.clock.now();
     });
-    await world.clock.advance(300);
+    await cluster.clock.advance(300);
     return (endMs - startMs) / 20;
   };
   assert.equal(await delaysOf(leader, add(1)), 2);
@@ -59,107 +59,107 @@ test('under a stable leader, an operation takes the minimum number of message de
 });
 
 test('operations submitted together are batched into the same appends', async () => {
-  const world = await withLeader(3);
-  const { leader } = leaderAndFollower(world);
-  world.sent.length = 0;
+  const cluster = await withLeader(3);
+  const { leader } = leaderAndFollower(cluster);
+  cluster.sent.length = 0;
   for (let i = 0; i < 100; i++) void leader.replica.submit(add(1), 900);
-  await world.clock.advance(5);
-  const appends = world.sent.filter(({ kind }) => kind === 'appendRequest');
+  await cluster.clock.advance(5);
+  const appends = cluster.sent.filter(({ kind }) => kind === 'appendRequest');
   assert.equal(appends.length, 2);
   assert.equal(leader.machine.total, 100);
 });
 
 test('a request submitted without a leader waits for an election', async () => {
-  const world = await start(3);
-  const outcome = watch(world.members[0]?.replica.submit(add(7), 900));
-  await world.clock.advance(10);
+  const cluster = await start(3);
+  const outcome = watch(cluster.members[0]?.replica.submit(add(7), 900));
+  await cluster.clock.advance(10);
   assert.equal(outcome(), undefined);
-  await world.clock.advance(890);
+  await cluster.clock.advance(890);
   assert.equal(outcome()?.kind, 'done');
 });
 
 test('a request is refused if no leader is elected before its deadline', async () => {
-  const world = await withLeader(3);
-  const { leader } = leaderAndFollower(world);
-  isolate(world, leader);
-  await world.clock.advance(600);
+  const cluster = await withLeader(3);
+  const { leader } = leaderAndFollower(cluster);
+  isolate(cluster, leader);
+  await cluster.clock.advance(600);
   assert.equal(
-    await submit(world, leader, add(1), 880),
+    await submit(cluster, leader, add(1), 880),
     undefined,
     'the request is pending until its deadline',
   );
-  const late = await submit(world, leader, add(1), 910);
+  const late = await submit(cluster, leader, add(1), 910);
   assert.deepEqual(late, { kind: 'refused', reason: 'noLeader' });
 });
 
 test('a command that the leader appended but cannot commit times out with an unknown outcome', async () => {
-  const world = await withLeader(3);
-  const { leader } = leaderAndFollower(world);
-  isolate(world, leader);
-  const outcome = await submit(world, leader, add(1), 910);
+  const cluster = await withLeader(3);
+  const { leader } = leaderAndFollower(cluster);
+  isolate(cluster, leader);
+  const outcome = await submit(cluster, leader, add(1), 910);
   assert.deepEqual(outcome, { kind: 'unknown', reason: 'timedOut' });
 });
 
 test('a forwarded command that gets no response times out with an unknown outcome', async () => {
-  const world = await withLeader(3);
-  const { follower } = leaderAndFollower(world);
-  world.lose = ({ kind }) => kind === 'forwardResponse';
-  const outcome = await submit(world, follower, add(1), 910);
+  const cluster = await withLeader(3);
+  const { follower } = leaderAndFollower(cluster);
+  cluster.shouldDrop = ({ kind }) => kind === 'forwardResponse';
+  const outcome = await submit(cluster, follower, add(1), 910);
   assert.deepEqual(outcome, { kind: 'unknown', reason: 'timedOut' });
-  assert.equal(leaderOf(world)?.machine.total, 1, 'the command was applied despite the timeout');
+  assert.equal(leaderOf(cluster)?.machine.total, 1, 'the command was applied despite the timeout');
 });
 
 test("a follower retries a query's unanswered read index request", async () => {
-  const world = await withLeader(3);
-  const { follower } = leaderAndFollower(world);
-  world.lose = ({ kind }) => kind === 'readIndexResponse';
-  world.sent.length = 0;
-  const outcome = await submit(world, follower, sum, 910);
-  const questions = world.sent.filter(({ kind }) => kind === 'readIndexRequest');
-  assert.ok(questions.length > 1);
+  const cluster = await withLeader(3);
+  const { follower } = leaderAndFollower(cluster);
+  cluster.shouldDrop = ({ kind }) => kind === 'readIndexResponse';
+  cluster.sent.length = 0;
+  const outcome = await submit(cluster, follower, sum, 910);
+  const requests = cluster.sent.filter(({ kind }) => kind === 'readIndexRequest');
+  assert.ok(requests.length > 1);
   assert.deepEqual(outcome, { kind: 'refused', reason: 'timedOut' });
 });
 
 test('a pending query is retried with the next leader after a failover', async () => {
-  const world = await withLeader(3);
-  const { leader, follower } = leaderAndFollower(world);
-  await submit(world, leader, add(4), 100);
-  isolate(world, leader);
-  const outcome = await submit(world, follower, sum, 900);
+  const cluster = await withLeader(3);
+  const { leader, follower } = leaderAndFollower(cluster);
+  await submit(cluster, leader, add(4), 100);
+  isolate(cluster, leader);
+  const outcome = await submit(cluster, follower, sum, 900);
   assert.equal(resultOf(outcome), 4);
 });
 
 test('a command whose entry was overwritten is retried at the new leader and applied once', async () => {
-  const world = await withLeader(3);
-  const { leader, follower } = leaderAndFollower(world);
-  isolate(world, leader);
+  const cluster = await withLeader(3);
+  const { leader, follower } = leaderAndFollower(cluster);
+  isolate(cluster, leader);
   const outcome = watch(leader.replica.submit(add(5), 3000));
-  await world.clock.advance(1000);
+  await cluster.clock.advance(1000);
   assert.equal(outcome(), undefined);
   // The others elect a leader and commit something at the same index; then the network heals.
-  assert.equal((await submit(world, follower, add(100), 800))?.kind, 'done');
-  world.lose = () => false;
-  await world.clock.advance(500);
+  assert.equal((await submit(cluster, follower, add(100), 800))?.kind, 'done');
+  cluster.shouldDrop = () => false;
+  await cluster.clock.advance(500);
   assert.equal(resultOf(outcome()), 105);
-  await world.clock.advance(200);
-  for (const { machine, id } of world.members) assert.equal(machine.total, 105, id);
+  await cluster.clock.advance(200);
+  for (const { machine, id } of cluster.members) assert.equal(machine.total, 105, id);
 });
 
 test('after the leader is cut off, the majority serves again within a second', async () => {
   for (const size of [3, 5]) {
-    const world = await withLeader(size);
-    const { leader, follower } = leaderAndFollower(world);
-    isolate(world, leader);
-    const startMs = world.clock.now();
+    const cluster = await withLeader(size);
+    const { leader, follower } = leaderAndFollower(cluster);
+    isolate(cluster, leader);
+    const startMs = cluster.clock.now();
     let endMs = Number.POSITIVE_INFINITY;
     void (async () => {
       for (;;) {
         const outcome = await follower.replica.submit(add(1), 300);
         if (outcome.kind === 'done') break;
       }
-      endMs = world.clock.now();
+      endMs = cluster.clock.now();
     })();
-    await world.clock.advance(2000);
+    await cluster.clock.advance(2000);
     assert.ok(endMs - startMs < 1000, `${size} nodes: ${endMs - startMs} ms`);
   }
 });
@@ -178,8 +178,8 @@ test('a rejection by the Raft core is reported as refused only if the request ca
 });
 
 test('a replica rejects requests beyond maxOpenRequests and keeps no state for them', async () => {
-  const world = await start(3, { maxOpenRequests: 2 });
-  const [member] = world.members;
+  const cluster = await start(3, { maxOpenRequests: 2 });
+  const [member] = cluster.members;
   assert.ok(member !== undefined);
   void member.replica.submit(add(1), 900);
   void member.replica.submit(add(1), 900);
@@ -189,16 +189,16 @@ test('a replica rejects requests beyond maxOpenRequests and keeps no state for t
 });
 
 test('stopping a replica settles all pending requests', async () => {
-  const world = await withLeader(3);
-  const { leader, follower } = leaderAndFollower(world);
-  world.lose = ({ kind }) => kind === 'appendResponse' || kind === 'heartbeatResponse';
+  const cluster = await withLeader(3);
+  const { leader, follower } = leaderAndFollower(cluster);
+  cluster.shouldDrop = ({ kind }) => kind === 'appendResponse' || kind === 'heartbeatResponse';
   const outcomes: Outcome<number>[] = [];
-  const note = (outcome: Outcome<number>): void => void outcomes.push(outcome);
-  void leader.replica.submit(add(1), 900).then(note);
-  void leader.replica.submit(sum, 900).then(note);
-  await world.clock.advance(5);
+  const record = (outcome: Outcome<number>): void => void outcomes.push(outcome);
+  void leader.replica.submit(add(1), 900).then(record);
+  void leader.replica.submit(sum, 900).then(record);
+  await cluster.clock.advance(5);
   leader.replica.stop();
-  await world.clock.advance(0);
+  await cluster.clock.advance(0);
   assert.deepEqual(outcomes, [
     { kind: 'unknown', reason: 'stopped' },
     { kind: 'refused', reason: 'stopped' },
@@ -214,7 +214,7 @@ test('stopping a replica settles all pending requests', async () => {
 test('a storage failure halts the replica, which reports it and sends nothing more', async () => {
   let brokenId = '';
   const halts: string[] = [];
-  const world = await withLeader(3, {
+  const cluster = await withLeader(3, {
     store: (id) => {
       const store = new SumMemoryStore();
       const write = store.write.bind(store);
@@ -224,20 +224,20 @@ test('a storage failure halts the replica, which reports it and sends nothing mo
     },
     observer: (id) => ({ onHalted: (reason) => halts.push(`${id}: ${reason}`) }),
   });
-  const { leader, follower } = leaderAndFollower(world);
+  const { leader, follower } = leaderAndFollower(cluster);
   brokenId = leader.id;
-  const outcome = await submit(world, leader, add(1), 10);
+  const outcome = await submit(cluster, leader, add(1), 10);
   assert.deepEqual(outcome, { kind: 'unknown', reason: 'stopped' });
   assert.deepEqual(halts, [`${leader.id}: no space left`]);
-  world.sent.length = 0;
-  await world.clock.advance(1000);
-  assert.equal(world.sent.filter(({ from }) => from === leader.id).length, 0);
+  cluster.sent.length = 0;
+  await cluster.clock.advance(1000);
+  assert.equal(cluster.sent.filter(({ from }) => from === leader.id).length, 0);
   assert.equal(follower.replica.leader === leader.id, false);
 });
 
 test('a replica acknowledges nothing after a failed write', async () => {
   let isBroken = (_id: string): boolean => false;
-  const world = await withLeader(3, {
+  const cluster = await withLeader(3, {
     store: (id) => {
       const store = new SumMemoryStore();
       const write = store.write.bind(store);
@@ -246,21 +246,21 @@ test('a replica acknowledges nothing after a failed write', async () => {
       return store;
     },
   });
-  const { leader } = leaderAndFollower(world);
+  const { leader } = leaderAndFollower(cluster);
   isBroken = (id) => id !== leader.id;
-  world.sent.length = 0;
-  const outcome = await submit(world, leader, add(1), 910);
-  const answers = world.sent.filter(
+  cluster.sent.length = 0;
+  const outcome = await submit(cluster, leader, add(1), 910);
+  const responses = cluster.sent.filter(
     ({ kind, from }) => kind === 'appendResponse' && isBroken(from),
   );
-  assert.deepEqual(answers, []);
+  assert.deepEqual(responses, []);
   assert.deepEqual(outcome, { kind: 'unknown', reason: 'timedOut' });
 });
 
 test('a replica acknowledges entries only once they are durable', async () => {
   const waiting: (() => void)[] = [];
   let isSlow = false;
-  const world = await withLeader(3, {
+  const cluster = await withLeader(3, {
     store: () => {
       const store = new SumMemoryStore();
       const write = store.write.bind(store);
@@ -271,41 +271,41 @@ test('a replica acknowledges entries only once they are durable', async () => {
       return store;
     },
   });
-  const { follower } = leaderAndFollower(world);
+  const { follower } = leaderAndFollower(cluster);
   isSlow = true;
   const outcome = watch(follower.replica.submit(add(1), 900));
-  await world.clock.advance(100);
+  await cluster.clock.advance(100);
   assert.equal(outcome(), undefined);
   isSlow = false;
   for (const write of waiting.splice(0)) write();
-  await world.clock.advance(50);
+  await cluster.clock.advance(50);
   assert.equal(outcome()?.kind, 'done');
 });
 
 test('an exception in the state machine halts its replica', async () => {
   const halts: string[] = [];
-  const world = await withLeader(1, {
+  const cluster = await withLeader(1, {
     observer: () => ({ onHalted: (reason) => halts.push(reason) }),
   });
-  const [member] = world.members;
+  const [member] = cluster.members;
   assert.ok(member !== undefined);
-  const outcome = await submit(world, member, add(666), 50);
+  const outcome = await submit(cluster, member, add(666), 50);
   assert.deepEqual(outcome, { kind: 'unknown', reason: 'stopped' });
   assert.match(halts[0] ?? '', /cannot count that/);
 });
 
 test('requests still settle and the replica still stops if an observer throws', async () => {
-  const world = await withLeader(1, {
+  const cluster = await withLeader(1, {
     observer: () => ({
       onHalted() {
         throw new Error('of an observer');
       },
     }),
   });
-  const [member] = world.members;
+  const [member] = cluster.members;
   assert.ok(member !== undefined);
   const outcome = watch(member.replica.submit(add(666), 900));
-  await assert.rejects(world.clock.advance(50), /of an observer/);
+  await assert.rejects(cluster.clock.advance(50), /of an observer/);
   assert.deepEqual(outcome(), { kind: 'unknown', reason: 'stopped' });
   assert.deepEqual(await member.replica.submit(add(1), 900), {
     kind: 'refused',
@@ -330,7 +330,7 @@ test('a restarted replica resumes from its store', async () => {
 
 test('an observer sees roles, messages and outcomes', async () => {
   const seen = new Set<string>();
-  const world = await withLeader(3, {
+  const cluster = await withLeader(3, {
     observer: (id) => ({
       onRoleChange: ({ role }) => seen.add(`${id} ${role}`),
       onSent: ({ kind }) => seen.add(`sent ${kind}`),
@@ -339,9 +339,9 @@ test('an observer sees roles, messages and outcomes', async () => {
       onForwarded: (outcome) => seen.add(`forwarded ${outcome.kind}`),
     }),
   });
-  const { leader, follower } = leaderAndFollower(world);
-  await submit(world, follower, add(1), 100);
-  await submit(world, follower, sum, 100);
+  const { leader, follower } = leaderAndFollower(cluster);
+  await submit(cluster, follower, add(1), 100);
+  await submit(cluster, follower, sum, 100);
   for (const what of [
     `${leader.id} leader`,
     'sent voteRequest',
@@ -361,15 +361,17 @@ test('the default election timeout tolerates a missed heartbeat and a process st
 
 test('commands batched by the gather hook share one append, including forwarded commands', async () => {
   const held: (() => void)[] = [];
-  const world = await withLeader(3, { gather: (_, propose) => held.push(propose) });
-  const { leader, follower } = leaderAndFollower(world);
+  const cluster = await withLeader(3, { gather: (_, propose) => held.push(propose) });
+  const { leader, follower } = leaderAndFollower(cluster);
   const outcomes = [leader, follower].map(({ replica }) => watch(replica.submit(add(1), 1000)));
-  await world.clock.advance(20);
+  await cluster.clock.advance(20);
   assert.deepEqual([held.length, leader.machine.total], [2, 0]);
-  world.sent.length = 0;
+  cluster.sent.length = 0;
   for (const propose of held) propose();
-  await world.clock.advance(20);
-  const sizes = world.sent.flatMap((it) => (it.kind === 'appendRequest' ? it.entries.length : []));
+  await cluster.clock.advance(20);
+  const sizes = cluster.sent.flatMap((it) =>
+    it.kind === 'appendRequest' ? it.entries.length : [],
+  );
   assert.deepEqual(sizes, [2, 2]);
   assert.deepEqual(
     outcomes.map((outcome) => outcome()?.kind),

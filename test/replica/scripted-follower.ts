@@ -13,7 +13,7 @@ import {
 } from '../../src/replica/index.ts';
 import { Sum, SumMemoryStore, type SumReplica, watch, withSessions } from './replica-cluster.ts';
 
-type Forwarded = ForwardRequest<SessionCommand<number>>;
+type ForwardedRequest = ForwardRequest<SessionCommand<number>>;
 
 const self = asNodeId('n2');
 const leader = asNodeId('n1');
@@ -21,11 +21,11 @@ const leader = asNodeId('n1');
 export class ScriptedFollower {
   readonly clock: VirtualClock;
   /** All requests that the replica has forwarded. */
-  readonly forwarded: Forwarded[] = [];
+  readonly forwarded: ForwardedRequest[] = [];
   /** The status polls that the replica has sent instead of retransmitting large commands. */
   readonly statusPolls: ForwardQuestion[] = [];
   /** Requests that satisfy this are rejected at once. */
-  refuse: (request: Forwarded) => boolean = () => false;
+  shouldReject: (request: ForwardedRequest) => boolean = () => false;
   #replica: SumReplica | null = null;
 
   private constructor(clock: VirtualClock) {
@@ -48,35 +48,37 @@ export class ScriptedFollower {
       store: new SumMemoryStore(),
       transport: {
         send(message) {
-          if (message.kind === 'forwardRequest') follower.#take(message);
+          if (message.kind === 'forwardRequest') follower.#onForwarded(message);
           if (message.kind === 'forwardQuestion') follower.statusPolls.push(message);
         },
       },
       clock,
     });
     const round = { term: asTerm(1), commitIndex: asLogIndex(0), round: 1, electionTicks: 30 };
-    const beat = (): void =>
+    const sendHeartbeat = (): void =>
       replica.receive({ kind: 'heartbeatRequest', from: leader, to: self, ...round });
-    beat();
-    clock.every(100, beat);
-    follower.#begin(replica);
+    sendHeartbeat();
+    clock.every(100, sendHeartbeat);
+    follower.#attach(replica);
     await clock.advance(1);
     return follower;
   }
 
-  #begin(replica: SumReplica): void {
+  #attach(replica: SumReplica): void {
     this.#replica = replica;
   }
 
-  #take(request: Forwarded): void {
+  #onForwarded(request: ForwardedRequest): void {
     this.forwarded.push(request);
-    if (!this.refuse(request)) return;
-    this.clock.after(0, () => this.#end(request, { kind: 'refused', reason: 'notLeader' }));
+    if (!this.shouldReject(request)) return;
+    this.clock.after(0, () =>
+      this.#sendResponse(request, { kind: 'refused', reason: 'notLeader' }),
+    );
   }
 
   /** Responds to the replica's openSession request with this session ID. */
-  async open(session: number): Promise<void> {
-    await this.answer(this.forwarded[0], { kind: 'opened', session });
+  async openSession(session: number): Promise<void> {
+    await this.respondDone(this.forwarded[0], { kind: 'opened', session });
   }
 
   /** Submits an operation, and returns a getter for its outcome. */
@@ -91,21 +93,24 @@ export class ScriptedFollower {
   }
 
   /** Responds to a forwarded request as if the leader had applied it. */
-  async answer(request: Forwarded | undefined, result: SessionResult<number>): Promise<void> {
-    await this.end(request, { kind: 'done', result, index: asLogIndex(2) });
+  async respondDone(
+    request: ForwardedRequest | undefined,
+    result: SessionResult<number>,
+  ): Promise<void> {
+    await this.respond(request, { kind: 'done', result, index: asLogIndex(2) });
   }
 
-  async end(
-    request: Forwarded | ForwardQuestion | undefined,
+  async respond(
+    request: ForwardedRequest | ForwardQuestion | undefined,
     outcome: Outcome<SessionResult<number>>,
   ): Promise<void> {
     assert.ok(request !== undefined, 'the expected request was not forwarded');
-    this.#end(request, outcome);
+    this.#sendResponse(request, outcome);
     await this.clock.advance(1);
   }
 
-  #end(
-    { id, attempt }: Forwarded | ForwardQuestion,
+  #sendResponse(
+    { id, attempt }: ForwardedRequest | ForwardQuestion,
     outcome: Outcome<SessionResult<number>>,
   ): void {
     const envelope = { kind: 'forwardResponse', from: leader, to: self } as const;
@@ -113,7 +118,7 @@ export class ScriptedFollower {
   }
 
   /** Advances time while reporting that a large message is in transit on the link to the leader. */
-  async trickle(ms: number): Promise<void> {
+  async simulateLargeTransfer(ms: number): Promise<void> {
     const stop = this.clock.every(50, () => this.#replica?.notePeerAlive(leader));
     await this.clock.advance(ms);
     stop();

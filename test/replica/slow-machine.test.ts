@@ -13,22 +13,22 @@ class WaitingSum extends Sum {
 }
 
 test('a follower with a slow state machine bounds its log, keeps its leader and catches up later', async () => {
-  const world = await withLeader(3, { machine: () => new WaitingSum(), maxUnappliedBytes: 1000 });
-  const { leader, follower } = leaderAndFollower(world);
+  const cluster = await withLeader(3, { machine: () => new WaitingSum(), maxUnappliedBytes: 1000 });
+  const { leader, follower } = leaderAndFollower(cluster);
   const machine = follower.machine as WaitingSum;
-  let goOn = (): void => {};
+  let resume = (): void => {};
   machine.waiting = new Promise((resolve) => {
-    goOn = resolve;
+    resume = resolve;
   });
   for (let count = 0; count < 200; count++) {
     void leader.replica.submit(add(1), 5000);
-    await world.clock.advance(20);
+    await cluster.clock.advance(20);
     assert.equal(follower.replica.leader, leader.id);
   }
   assert.equal(leader.machine.total, 200);
   assert.ok(follower.replica.status().lastIndex < 30);
   machine.waiting = null;
-  goOn();
-  await world.clock.advance(2000);
-  assert.deepEqual([machine.total, leaderOf(world)], [200, leader]);
+  resume();
+  await cluster.clock.advance(2000);
+  assert.deepEqual([machine.total, leaderOf(cluster)], [200, leader]);
 });

@@ -25,20 +25,20 @@ const settings = {
 };
 
 test('a partitioned replica catches up from a snapshot and serves requests', async () => {
-  const world = await withLeader(3, { settings });
-  const { leader, follower } = leaderAndFollower(world);
-  world.lose = ({ from, to }) => from === follower.id || to === follower.id;
-  for (let i = 0; i < 60; i++) await submit(world, leader, add(1), 20);
-  world.lose = () => false;
-  await world.clock.advance(2000);
-  assert.ok(world.sent.some(({ kind }) => kind === 'snapshotRequest'));
+  const cluster = await withLeader(3, { settings });
+  const { leader, follower } = leaderAndFollower(cluster);
+  cluster.shouldDrop = ({ from, to }) => from === follower.id || to === follower.id;
+  for (let i = 0; i < 60; i++) await submit(cluster, leader, add(1), 20);
+  cluster.shouldDrop = () => false;
+  await cluster.clock.advance(2000);
+  assert.ok(cluster.sent.some(({ kind }) => kind === 'snapshotRequest'));
   assert.equal(follower.machine.total, 60);
-  assert.equal(resultOf(await submit(world, follower, sum)), 60);
+  assert.equal(resultOf(await submit(cluster, follower, sum)), 60);
 });
 
 test('a slow snapshot read delays the state machine but not the Raft core', async () => {
   const waiting: (() => void)[] = [];
-  const world = await withLeader(3, {
+  const cluster = await withLeader(3, {
     settings,
     store: () => {
       const store = new SumMemoryStore();
@@ -51,23 +51,23 @@ test('a slow snapshot read delays the state machine but not the Raft core', asyn
       return store;
     },
   });
-  const { leader, follower } = leaderAndFollower(world);
-  world.lose = ({ from, to }) => from === follower.id || to === follower.id;
-  for (let i = 0; i < 60; i++) await submit(world, leader, add(1), 20);
-  world.lose = () => false;
-  await world.clock.advance(2000);
-  await submit(world, leader, add(1), 50);
+  const { leader, follower } = leaderAndFollower(cluster);
+  cluster.shouldDrop = ({ from, to }) => from === follower.id || to === follower.id;
+  for (let i = 0; i < 60; i++) await submit(cluster, leader, add(1), 20);
+  cluster.shouldDrop = () => false;
+  await cluster.clock.advance(2000);
+  await submit(cluster, leader, add(1), 50);
   assert.equal(waiting.length, 1);
   assert.equal(follower.machine.total, 0, 'no entry is applied before the snapshot is restored');
   waiting[0]?.();
-  await world.clock.advance(200);
+  await cluster.clock.advance(200);
   assert.equal(follower.machine.total, 61, 'the snapshot and the later entries are applied');
 });
 
 test('a pending snapshot restore succeeds even if the store replaces that snapshot with a newer one', async () => {
   const reading: (() => void)[] = [];
   const halts: string[] = [];
-  const world = await withLeader(3, {
+  const cluster = await withLeader(3, {
     settings,
     observer: () => ({ onHalted: (reason) => halts.push(reason) }),
     store: () => {
@@ -82,23 +82,23 @@ test('a pending snapshot restore succeeds even if the store replaces that snapsh
       return store;
     },
   });
-  const { leader, follower } = leaderAndFollower(world);
+  const { leader, follower } = leaderAndFollower(cluster);
   for (let snapshot = 1; snapshot <= 3; snapshot++) {
-    world.lose = ({ from, to }) => from === follower.id || to === follower.id;
-    for (let i = 0; i < 60; i++) await submit(world, leader, add(1), 20);
-    world.lose = () => false;
-    await world.clock.advance(2000);
+    cluster.shouldDrop = ({ from, to }) => from === follower.id || to === follower.id;
+    for (let i = 0; i < 60; i++) await submit(cluster, leader, add(1), 20);
+    cluster.shouldDrop = () => false;
+    await cluster.clock.advance(2000);
     assert.equal(reading.length, snapshot);
   }
   for (const done of reading) done();
-  await world.clock.advance(10);
+  await cluster.clock.advance(10);
   assert.deepEqual(halts, []);
   assert.equal(follower.machine.total, 180);
 });
 
 test('a replica restarts from the snapshot and log in its store', async () => {
   const stores = new Map<string, SumMemoryStore>();
-  const world = await withLeader(1, {
+  const cluster = await withLeader(1, {
     settings,
     store: (id) => {
       const store = new SumMemoryStore();
@@ -106,9 +106,9 @@ test('a replica restarts from the snapshot and log in its store', async () => {
       return store;
     },
   });
-  const [member] = world.members;
+  const [member] = cluster.members;
   assert.ok(member !== undefined);
-  for (let i = 0; i < 50; i++) await submit(world, member, add(1), 20);
+  for (let i = 0; i < 50; i++) await submit(cluster, member, add(1), 20);
   member.replica.stop();
   const store = stores.get(member.id);
   assert.ok(store !== undefined);
@@ -133,35 +133,35 @@ test('a replica restarts from the snapshot and log in its store', async () => {
 });
 
 test('membership changes and leadership transfers succeed while clients are being served', async () => {
-  const world = await withLeader(5, { settings, voters: 3 });
-  const leader = leaderOf(world) ?? assert.fail('no leader was elected');
-  const others = world.members.filter((member) => member !== leader);
+  const cluster = await withLeader(5, { settings, voters: 3 });
+  const leader = leaderOf(cluster) ?? assert.fail('no leader was elected');
+  const others = cluster.members.filter((member) => member !== leader);
   const [newcomer, ...rest] = others.filter(({ id }) => id === 'n4' || id === 'n5');
   assert.ok(newcomer !== undefined && rest.length === 1);
-  for (let i = 0; i < 40; i++) await submit(world, leader, add(1), 20);
+  for (let i = 0; i < 40; i++) await submit(cluster, leader, add(1), 20);
   const voters = [leader.id, 'n4', 'n5'].map(asNodeId);
   const changed = leader.replica.changeMembership(voters);
-  await world.clock.advance(3000);
+  await cluster.clock.advance(3000);
   assert.deepEqual(await changed, { kind: 'done' });
   assert.equal(newcomer.machine.total, 40);
 
   const left = leader.replica.leave();
-  await world.clock.advance(500);
+  await cluster.clock.advance(500);
   await left;
-  const successor = world.members.find(
+  const successor = cluster.members.find(
     (member) => member !== leader && member.replica.status().role === 'leader',
   );
   assert.ok(successor !== undefined && voters.includes(asNodeId(successor.id)));
-  assert.equal(resultOf(await submit(world, successor, add(2))), 42);
+  assert.equal(resultOf(await submit(cluster, successor, add(2))), 42);
 });
 
 test("an admin request to a follower is rejected with the leader's ID", async () => {
-  const world = await withLeader(3);
-  const [follower] = followersOf(world);
+  const cluster = await withLeader(3);
+  const [follower] = followersOf(cluster);
   const outcome = follower?.replica.transferLeadership();
-  await world.clock.advance(10);
+  await cluster.clock.advance(10);
   assert.deepEqual(await outcome, {
     kind: 'refused',
-    refusal: { kind: 'notLeader', definite: true, leader: leaderOf(world)?.id },
+    refusal: { kind: 'notLeader', definite: true, leader: leaderOf(cluster)?.id },
   });
 });

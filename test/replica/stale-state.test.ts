@@ -36,29 +36,29 @@ import {
 } from './replica-cluster.ts';
 import { ScriptedFollower } from './scripted-follower.ts';
 
-type Forwarded = Extract<SumMessage, { kind: 'forwardRequest' }>['command'];
+type ForwardedCommand = Extract<SumMessage, { kind: 'forwardRequest' }>['command'];
 
 /** Forwards commands to the leader on behalf of any incarnation of another node. */
 class FakeForwarder {
-  readonly #world: ReplicaCluster;
+  readonly #cluster: ReplicaCluster;
   readonly #leader: Member;
   readonly #from: string;
   #attempt = 1;
 
-  constructor(world: ReplicaCluster, leader: Member, from: string) {
-    this.#world = world;
+  constructor(cluster: ReplicaCluster, leader: Member, from: string) {
+    this.#cluster = cluster;
     this.#leader = leader;
     this.#from = from;
   }
 
   /** Forwards a command, and returns a getter for its outcome. */
   forward(
-    command: Forwarded,
+    command: ForwardedCommand,
     timeoutMs = 10_000,
   ): () => Outcome<SessionResult<number>> | undefined {
     const [from, to] = [asNodeId(this.#from), asNodeId(this.#leader.id)];
     const attempt = this.#attempt++;
-    const request: ForwardRequest<Forwarded> = {
+    const request: ForwardRequest<ForwardedCommand> = {
       kind: 'forwardRequest',
       from,
       to,
@@ -68,14 +68,17 @@ class FakeForwarder {
       timeoutMs,
     };
     this.#leader.replica.receive(request);
-    const isAnswer = (message: SumMessage): message is ForwardResponse<SessionResult<number>> =>
+    const isResponse = (message: SumMessage): message is ForwardResponse<SessionResult<number>> =>
       message.kind === 'forwardResponse' && message.to === from && message.attempt === attempt;
-    return () => this.#world.sent.find(isAnswer)?.outcome;
+    return () => this.#cluster.sent.find(isResponse)?.outcome;
   }
 
-  async open(life: number): Promise<number> {
-    const outcome = this.forward({ kind: 'openSession', owner: { node: this.#from, life } });
-    await this.#world.clock.advance(20);
+  async open(incarnation: number): Promise<number> {
+    const outcome = this.forward({
+      kind: 'openSession',
+      owner: { node: this.#from, life: incarnation },
+    });
+    await this.#cluster.clock.advance(20);
     const ended = outcome();
     assert.ok(ended?.kind === 'done' && ended.result.kind === 'opened');
     return ended.result.session;
@@ -83,18 +86,18 @@ class FakeForwarder {
 }
 
 test('a leader does not merge commands with equal sequence numbers from different sessions', async () => {
-  const world = await withLeader(3);
-  const { leader, follower } = leaderAndFollower(world);
-  const node = new FakeForwarder(world, leader, follower.id);
+  const cluster = await withLeader(3);
+  const { leader, follower } = leaderAndFollower(cluster);
+  const node = new FakeForwarder(cluster, leader, follower.id);
   const sessions = [await node.open(101), await node.open(102)];
   // The first command is still pending at the leader when the second arrives.
-  world.lose = ({ kind }) => kind === 'appendRequest';
+  cluster.shouldDrop = ({ kind }) => kind === 'appendRequest';
   const outcomes = sessions.map((session, position) => {
-    const place = { session, sequence: 1, firstOpen: 1 };
-    return node.forward({ kind: 'command', ...place, command: position === 0 ? 5 : 70 });
+    const sessionFields = { session, sequence: 1, firstOpen: 1 };
+    return node.forward({ kind: 'command', ...sessionFields, command: position === 0 ? 5 : 70 });
   });
-  world.lose = () => false;
-  await world.clock.advance(1000);
+  cluster.shouldDrop = () => false;
+  await cluster.clock.advance(1000);
   const results = outcomes.map((outcome) => {
     const ended = outcome();
     return ended?.kind === 'done' && ended.result.kind === 'applied' ? ended.result.result : null;
@@ -105,34 +108,34 @@ test('a leader does not merge commands with equal sequence numbers from differen
 
 test('a leader that times out or stops reports a pending forwarded command as unknown', async () => {
   for (const isStopped of [false, true]) {
-    const world = await withLeader(3);
-    const { leader, follower } = leaderAndFollower(world);
-    const node = new FakeForwarder(world, leader, follower.id);
+    const cluster = await withLeader(3);
+    const { leader, follower } = leaderAndFollower(cluster);
+    const node = new FakeForwarder(cluster, leader, follower.id);
     const session = await node.open(101);
     // The followers receive the command, but their acknowledgements are lost.
-    world.lose = ({ kind }) => kind === 'appendResponse' || kind === 'heartbeatResponse';
-    const place = { session, sequence: 1, firstOpen: 1 };
-    const outcome = node.forward({ kind: 'command', ...place, command: 5 }, 100);
-    await world.clock.advance(50);
+    cluster.shouldDrop = ({ kind }) => kind === 'appendResponse' || kind === 'heartbeatResponse';
+    const sessionFields = { session, sequence: 1, firstOpen: 1 };
+    const outcome = node.forward({ kind: 'command', ...sessionFields, command: 5 }, 100);
+    await cluster.clock.advance(50);
     if (isStopped) leader.replica.stop();
-    await world.clock.advance(100);
+    await cluster.clock.advance(100);
     assert.equal(outcome()?.kind, 'unknown');
-    world.lose = () => false;
-    await world.clock.advance(1500);
+    cluster.shouldDrop = () => false;
+    await cluster.clock.advance(1500);
     assert.equal(follower.machine.total, 5, 'the command was applied nevertheless');
   }
 });
 
 test('concurrent openSession commands from two incarnations of a node open separate sessions', async () => {
-  const world = await withLeader(3);
-  const { leader, follower } = leaderAndFollower(world);
-  const node = new FakeForwarder(world, leader, follower.id);
-  world.lose = ({ kind }) => kind === 'appendRequest';
-  const outcomes = [201, 202].map((life) =>
-    node.forward({ kind: 'openSession', owner: { node: follower.id, life } }),
+  const cluster = await withLeader(3);
+  const { leader, follower } = leaderAndFollower(cluster);
+  const node = new FakeForwarder(cluster, leader, follower.id);
+  cluster.shouldDrop = ({ kind }) => kind === 'appendRequest';
+  const outcomes = [201, 202].map((incarnation) =>
+    node.forward({ kind: 'openSession', owner: { node: follower.id, life: incarnation } }),
   );
-  world.lose = () => false;
-  await world.clock.advance(1000);
+  cluster.shouldDrop = () => false;
+  await cluster.clock.advance(1000);
   const [first, second] = outcomes.map((outcome) => {
     const ended = outcome();
     assert.ok(ended?.kind === 'done' && ended.result.kind === 'opened');
@@ -143,111 +146,121 @@ test('concurrent openSession commands from two incarnations of a node open separ
 
 test('a late sessionExpired for an old session does not close the new session', async () => {
   const follower = await ScriptedFollower.start(1);
-  await follower.open(7);
+  await follower.openSession(7);
   await follower.submit(add(1), 60_000);
   await follower.submit(add(2), 60_000);
   const [, first, second] = follower.forwarded;
-  await follower.answer(first, { kind: 'sessionExpired' });
+  await follower.respondDone(first, { kind: 'sessionExpired' });
   await follower.clock.advance(20);
-  const openings = () => follower.forwarded.filter(({ command }) => command.kind === 'openSession');
-  assert.equal(openings().length, 2);
-  await follower.answer(openings()[1], { kind: 'opened', session: 8 });
-  await follower.answer(second, { kind: 'sessionExpired' });
+  const openSessionRequests = () =>
+    follower.forwarded.filter(({ command }) => command.kind === 'openSession');
+  assert.equal(openSessionRequests().length, 2);
+  await follower.respondDone(openSessionRequests()[1], { kind: 'opened', session: 8 });
+  await follower.respondDone(second, { kind: 'sessionExpired' });
   await follower.clock.advance(20);
-  assert.equal(openings().length, 2, 'the new session stays in use');
-  const places = follower.forwarded.flatMap(({ command }) =>
+  assert.equal(openSessionRequests().length, 2, 'the new session stays in use');
+  const sequenceIds = follower.forwarded.flatMap(({ command }) =>
     command.kind === 'command' ? [`${command.session}/${command.sequence}`] : [],
   );
-  assert.deepEqual(places, ['7/1', '7/2', '8/3', '8/4'], 'no sequence number is reused');
+  assert.deepEqual(sequenceIds, ['7/1', '7/2', '8/3', '8/4'], 'no sequence number is reused');
   follower.stop();
 });
 
 test('a node has at most one openSession request pending', async () => {
-  const world = await start(3);
-  world.lose = ({ kind }) => kind === 'forwardRequest';
-  await world.clock.advance(1500);
-  const { leader, follower } = leaderAndFollower(world);
+  const cluster = await start(3);
+  cluster.shouldDrop = ({ kind }) => kind === 'forwardRequest';
+  await cluster.clock.advance(1500);
+  const { leader, follower } = leaderAndFollower(cluster);
   for (let time = 0; time < 3; time++) {
     follower.replica.notePeerLost(asNodeId(leader.id));
-    await world.clock.advance(50);
+    await cluster.clock.advance(50);
   }
-  const openings = world.sent.filter(
+  const openSessionRequests = cluster.sent.filter(
     ({ kind, from }) => kind === 'forwardRequest' && from === follower.id,
   );
-  assert.ok(openings.length > 3, 'openSession is retried');
-  assert.equal(new Set(openings.map((opening) => 'id' in opening && opening.id)).size, 1);
+  assert.ok(openSessionRequests.length > 3, 'openSession is retried');
+  assert.equal(
+    new Set(
+      openSessionRequests.map(
+        (openSessionRequest) => 'id' in openSessionRequest && openSessionRequest.id,
+      ),
+    ).size,
+    1,
+  );
 });
 
 test('a command that may have been applied is retried with its original session and sequence number after expiry', async () => {
   const follower = await ScriptedFollower.start(1);
-  await follower.open(7);
+  await follower.openSession(7);
   await follower.submit(add(1), 60_000);
   await follower.submit(add(2), 60_000);
   const [, first, second] = follower.forwarded;
   // The second command had no effect. The first remains unanswered.
-  await follower.answer(second, { kind: 'sessionExpired' });
+  await follower.respondDone(second, { kind: 'sessionExpired' });
   await follower.clock.advance(20);
-  const opening = follower.forwarded.findLast(({ command }) => command.kind === 'openSession');
-  await follower.answer(opening, { kind: 'opened', session: 8 });
+  const openSessionRequest = follower.forwarded.findLast(
+    ({ command }) => command.kind === 'openSession',
+  );
+  await follower.respondDone(openSessionRequest, { kind: 'opened', session: 8 });
   await follower.clock.advance(2000);
-  const placesOf = (request: typeof first) =>
+  const sequenceIdsOf = (request: typeof first) =>
     follower.forwarded.flatMap(({ id, command }) =>
       id === request?.id && command.kind === 'command'
         ? [`${command.session}/${command.sequence}, from ${command.firstOpen}`]
         : [],
     );
-  assert.ok(placesOf(first).length > 2, 'the first command is retried');
-  assert.deepEqual([...new Set(placesOf(first))], ['7/1, from 1']);
-  assert.deepEqual([...new Set(placesOf(second))], ['7/2, from 1', '8/3, from 1']);
+  assert.ok(sequenceIdsOf(first).length > 2, 'the first command is retried');
+  assert.deepEqual([...new Set(sequenceIdsOf(first))], ['7/1, from 1']);
+  assert.deepEqual([...new Set(sequenceIdsOf(second))], ['7/2, from 1', '8/3, from 1']);
   follower.stop();
 });
 
 test('a re-elected leader does not append its pending command twice', async () => {
   const proposed: unknown[] = [];
-  const world = await withLeader(3, {
+  const cluster = await withLeader(3, {
     observer: () => ({
       onStep: (input) => void (input.kind === 'propose' && proposed.push(input.command)),
     }),
   });
-  const { leader } = leaderAndFollower(world);
+  const { leader } = leaderAndFollower(cluster);
   proposed.length = 0;
-  world.lose = () => true;
+  cluster.shouldDrop = () => true;
   const outcome = watch(leader.replica.submit(add(5), 9000));
-  await world.clock.advance(800);
+  await cluster.clock.advance(800);
   assert.equal(leader.replica.leader, null, 'the leader has stepped down');
   // Prevent any other node from being elected.
-  world.lose = ({ kind, from }) => kind === 'preVoteRequest' && from !== leader.id;
-  await world.clock.advance(2000);
+  cluster.shouldDrop = ({ kind, from }) => kind === 'preVoteRequest' && from !== leader.id;
+  await cluster.clock.advance(2000);
   assert.equal(resultOf(outcome()), 5);
   assert.equal(proposed.length, 1);
 });
 
 test('a re-elected leader retries a command that another leader overwrote', async () => {
-  const world = await withLeader(3);
-  const { leader } = leaderAndFollower(world);
-  isolate(world, leader);
+  const cluster = await withLeader(3);
+  const { leader } = leaderAndFollower(cluster);
+  isolate(cluster, leader);
   // The first commands time out and are not retried, so the log never reaches its former length.
   for (let i = 0; i < 5; i++) void leader.replica.submit(add(100), 500);
   const outcome = watch(leader.replica.submit(add(5), 60_000));
-  await world.clock.advance(2000);
-  const next = leaderOf(world);
-  world.lose = ({ kind }) => kind === 'forwardRequest';
-  await world.clock.advance(100);
+  await cluster.clock.advance(2000);
+  const next = leaderOf(cluster);
+  cluster.shouldDrop = ({ kind }) => kind === 'forwardRequest';
+  await cluster.clock.advance(100);
   void next?.replica.transferLeadership(asNodeId(leader.id));
-  await world.clock.advance(1000);
-  assert.equal(leaderOf(world), leader);
+  await cluster.clock.advance(1000);
+  assert.equal(leaderOf(cluster), leader);
   assert.equal(resultOf(outcome()), 5);
 });
 
 test('a node keeps forwarding commands to the leader after losing its connection to a follower', async () => {
-  const world = await withLeader(3);
-  const { leader, follower } = leaderAndFollower(world);
-  const [other] = followersOf(world).filter((member) => member !== follower);
+  const cluster = await withLeader(3);
+  const { leader, follower } = leaderAndFollower(cluster);
+  const [other] = followersOf(cluster).filter((member) => member !== follower);
   assert.ok(other !== undefined);
-  world.sent.length = 0;
+  cluster.sent.length = 0;
   follower.replica.notePeerLost(asNodeId(other.id));
-  assert.equal(resultOf(await submit(world, follower, add(5), 50)), 5);
-  const forwarded = world.sent.filter(({ kind }) => kind === 'forwardRequest');
+  assert.equal(resultOf(await submit(cluster, follower, add(5), 50)), 5);
+  const forwarded = cluster.sent.filter(({ kind }) => kind === 'forwardRequest');
   assert.deepEqual(
     forwarded.map(({ to }) => to),
     [leader.id],
@@ -255,38 +268,38 @@ test('a node keeps forwarding commands to the leader after losing its connection
 });
 
 test('messages lost with a connection are retransmitted immediately after reconnecting', async () => {
-  const world = await withLeader(3);
-  const { leader, follower } = leaderAndFollower(world);
-  world.lose = ({ to }) => to === follower.id;
-  await submit(world, leader, add(5), 20);
-  world.lose = () => false;
+  const cluster = await withLeader(3);
+  const { leader, follower } = leaderAndFollower(cluster);
+  cluster.shouldDrop = ({ to }) => to === follower.id;
+  await submit(cluster, leader, add(5), 20);
+  cluster.shouldDrop = () => false;
   leader.replica.notePeerLost(asNodeId(follower.id));
-  await world.clock.advance(5);
+  await cluster.clock.advance(5);
   assert.equal(follower.replica.status().lastIndex, leader.replica.status().lastIndex);
 
-  world.lose = ({ kind }) => kind === 'forwardRequest';
+  cluster.shouldDrop = ({ kind }) => kind === 'forwardRequest';
   const outcome = watch(follower.replica.submit(add(5), 900));
-  await world.clock.advance(5);
-  world.lose = () => false;
+  await cluster.clock.advance(5);
+  cluster.shouldDrop = () => false;
   follower.replica.notePeerLost(asNodeId(leader.id));
-  await world.clock.advance(10);
+  await cluster.clock.advance(10);
   assert.equal(resultOf(outcome()), 10);
 });
 
 test('the rejection of a membership change is not attributed to a client request', async () => {
-  const world = await start(3);
+  const cluster = await start(3);
   // There is a leader, whose first entries are not committed yet.
-  world.lose = ({ kind }) => kind === 'appendResponse' || kind === 'heartbeatResponse';
-  while (leaderOf(world) === undefined) await world.clock.advance(1);
-  await world.clock.advance(10);
-  const leader = leaderOf(world);
+  cluster.shouldDrop = ({ kind }) => kind === 'appendResponse' || kind === 'heartbeatResponse';
+  while (leaderOf(cluster) === undefined) await cluster.clock.advance(1);
+  await cluster.clock.advance(10);
+  const leader = leaderOf(cluster);
   assert.ok(leader !== undefined);
   const change = leader.replica.changeMembership([asNodeId(leader.id)]);
-  await world.clock.advance(5);
-  world.lose = () => false;
+  await cluster.clock.advance(5);
+  cluster.shouldDrop = () => false;
   const ended = await change;
   assert.ok(ended.kind === 'refused' && ended.refusal.kind === 'termNotCommitted');
-  assert.equal(resultOf(await submit(world, leader, add(5), 500)), 5);
+  assert.equal(resultOf(await submit(cluster, leader, add(5), 500)), 5);
 });
 
 test('a stopped replica sends nothing when its pending writes complete', async () => {
@@ -302,17 +315,17 @@ test('a stopped replica sends nothing when its pending writes complete', async (
       });
     return memory;
   };
-  const world = await withLeader(3, { store });
-  const { leader, follower } = leaderAndFollower(world);
+  const cluster = await withLeader(3, { store });
+  const { leader, follower } = leaderAndFollower(cluster);
   isSlow = true;
   void leader.replica.submit(add(5), 900);
-  await world.clock.advance(20);
+  await cluster.clock.advance(20);
   follower.replica.stop();
-  world.sent.length = 0;
+  cluster.sent.length = 0;
   assert.ok(written.length > 1);
   for (const done of written) done();
   assert.deepEqual(
-    world.sent.filter(({ from }) => from === follower.id),
+    cluster.sent.filter(({ from }) => from === follower.id),
     [],
   );
 });

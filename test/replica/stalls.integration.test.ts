@@ -15,7 +15,7 @@ import {
 } from './replica-cluster.ts';
 
 interface Fixture {
-  readonly world: ReplicaCluster;
+  readonly cluster: ReplicaCluster;
   /** The role changes of all nodes, in chronological order. */
   readonly changes: RoleChange[];
 }
@@ -23,8 +23,8 @@ interface Fixture {
 async function setUp(): Promise<Fixture> {
   const changes: RoleChange[] = [];
   const observer = { onRoleChange: (change: RoleChange) => void changes.push(change) };
-  const world = await start(5, { observer: () => observer });
-  return { world, changes };
+  const cluster = await start(5, { observer: () => observer });
+  return { cluster, changes };
 }
 
 /** Stalls each process repeatedly, for at most `maxStallMs` at a time. */
@@ -35,12 +35,12 @@ async function injectStalls(
 ): Promise<void> {
   const random = createRandom(maxStallMs);
   const endMs = clock.now() + 1000 * seconds;
-  for (const { clock: own } of members) {
+  for (const { clock: nodeClock } of members) {
     const stall = (): void => {
       if (clock.now() >= endMs) return;
-      own.pause();
+      nodeClock.pause();
       clock.after(maxStallMs * nextFraction(random), () => {
-        own.resume();
+        nodeClock.resume();
         clock.after(2000 * nextFraction(random), stall);
       });
     };
@@ -50,33 +50,33 @@ async function injectStalls(
 }
 
 /** The time from isolating the leader until another node completes a command. */
-async function failoverMs(world: ReplicaCluster): Promise<number> {
-  const leader = leaderOf(world);
+async function failoverMs(cluster: ReplicaCluster): Promise<number> {
+  const leader = leaderOf(cluster);
   assert.ok(leader !== undefined);
-  const [follower] = followersOf(world);
-  isolate(world, leader);
-  const startMs = world.clock.now();
+  const [follower] = followersOf(cluster);
+  isolate(cluster, leader);
+  const startMs = cluster.clock.now();
   const outcome = watch(follower?.replica.submit(add(1), 5000));
-  while (outcome() === undefined) await world.clock.advance(1);
+  while (outcome() === undefined) await cluster.clock.advance(1);
   assert.equal(outcome()?.kind, 'done');
-  return world.clock.now() - startMs;
+  return cluster.clock.now() - startMs;
 }
 
 for (const maxStallMs of [100, 300]) {
   const name = `process stalls of up to ${maxStallMs} ms cause no election in ten minutes`;
   deepUnless(maxStallMs === 300)(name, async () => {
-    const { world, changes } = await setUp();
-    await injectStalls(world, 20, maxStallMs);
+    const { cluster, changes } = await setUp();
+    await injectStalls(cluster, 20, maxStallMs);
     changes.length = 0;
-    await injectStalls(world, 600, maxStallMs);
+    await injectStalls(cluster, 600, maxStallMs);
     assert.deepEqual(changes, []);
   });
 }
 
 test('a minute after process stalls end, failover takes less than 300 ms again', async () => {
-  const { world } = await setUp();
-  await injectStalls(world, 20, 300);
-  await world.clock.advance(60_000);
-  const tookMs = await failoverMs(world);
+  const { cluster } = await setUp();
+  await injectStalls(cluster, 20, 300);
+  await cluster.clock.advance(60_000);
+  const tookMs = await failoverMs(cluster);
   assert.ok(tookMs < 300, `${tookMs} ms`);
 });

@@ -12,7 +12,7 @@ export class ThrottledNetwork implements Network {
   /** The nodes that are cut off. */
   readonly isolated: Set<string> = new Set<string>();
   readonly #bytesPerMs: number;
-  readonly #places = new Map<string, NetworkPlace>();
+  readonly #endpoints = new Map<string, NetworkPlace>();
   /** The time at which each node's uplink becomes idle. */
   readonly #freeAtMs = new Map<string, number>();
 
@@ -20,16 +20,16 @@ export class ThrottledNetwork implements Network {
     this.#bytesPerMs = bytesPerMs;
   }
 
-  async open(place: NetworkPlace): Promise<Links> {
-    const places = this.#places;
-    for (const other of places.values()) other.added(place.id);
-    places.set(place.id, place);
+  async open(endpoint: NetworkPlace): Promise<Links> {
+    const endpoints = this.#endpoints;
+    for (const other of endpoints.values()) other.added(endpoint.id);
+    endpoints.set(endpoint.id, endpoint);
     return {
       get peers() {
-        return [...places.keys()].filter((name) => name !== place.id);
+        return [...endpoints.keys()].filter((name) => name !== endpoint.id);
       },
-      send: (to, message) => this.#send(place, to, message),
-      close: async () => void places.delete(place.id),
+      send: (to, message) => this.#send(endpoint, to, message),
+      close: async () => void endpoints.delete(endpoint.id),
     };
   }
 
@@ -40,16 +40,16 @@ export class ThrottledNetwork implements Network {
     this.#freeAtMs.set(id, endMs);
     clock.after(endMs + 1 - clock.now(), () => {
       if (this.isolated.has(id) || this.isolated.has(to)) return;
-      this.#places.get(to)?.receive(id, message);
+      this.#endpoints.get(to)?.receive(id, message);
     });
   }
 
   /** Ends the isolation of a node, and notifies all nodes that messages were lost. */
   rejoin(id: string): void {
     this.isolated.delete(id);
-    for (const place of this.#places.values()) {
-      if (place.id !== id) place.lost(id);
-      else for (const other of this.#places.keys()) if (other !== id) place.lost(other);
+    for (const endpoint of this.#endpoints.values()) {
+      if (endpoint.id !== id) endpoint.lost(id);
+      else for (const other of this.#endpoints.keys()) if (other !== id) endpoint.lost(other);
     }
   }
 }

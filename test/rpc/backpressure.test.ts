@@ -29,7 +29,7 @@ function request(body: readonly Buffer[] = [], windowBytes = 2 ** 30): Buffer {
 }
 
 /** Creates a server connection that has just started to send a 20 MB response. */
-function answering(socket: FakeSocket): Connection {
+function startLargeResponse(socket: FakeSocket): Connection {
   const connection = new Connection(socket as unknown as Socket, {
     isServer: true,
     onStream(stream) {
@@ -54,7 +54,7 @@ function pings(count: number): Buffer {
 
 test('a large response that the kernel accepts immediately does not stall the HTTP/2 connection', async () => {
   const socket = new FakeSocket();
-  answering(socket);
+  startLargeResponse(socket);
   await new Promise<void>((resolve) => setImmediate(resolve));
   assert.ok(Buffer.concat(socket.written).length > 20_000_000);
   assert.equal(socket.isPaused, false);
@@ -63,7 +63,7 @@ test('a large response that the kernel accepts immediately does not stall the HT
 test('the server keeps reading small amounts from a client that reads a large response slowly', () => {
   const socket = new FakeSocket();
   socket.isSlow = true;
-  const connection = answering(socket);
+  const connection = startLargeResponse(socket);
   for (let parts = 0; parts < 20; parts++) {
     connection.receive(pings(100));
     assert.equal(socket.isPaused, false);
@@ -74,7 +74,7 @@ test('the server keeps reading small amounts from a client that reads a large re
 test('the server throttles input from a client until the client reads its response', () => {
   const socket = new FakeSocket();
   socket.isSlow = true;
-  answering(socket).receive(pings(1000));
+  startLargeResponse(socket).receive(pings(1000));
   assert.equal(socket.isPaused, true);
   socket.drain();
   assert.equal(socket.isPaused, true, 'most of the response is still queued');
@@ -103,11 +103,11 @@ test('an HTTP/2 client keeps reading while its requests are blocked, to avoid a 
 
 test('a large response does not block a small one when the connection window is small', () => {
   const socket = new FakeSocket();
-  const answers: Stream[] = [];
+  const streams: Stream[] = [];
   const connection = new Connection(socket as unknown as Socket, {
     isServer: true,
     onStream: (stream) => {
-      answers.push(stream);
+      streams.push(stream);
       return null;
     },
   });
@@ -125,7 +125,7 @@ test('a large response does not block a small one when the connection window is 
     writer.headers(id, encoder.encode(headers), true);
   }
   send();
-  const [long, short] = answers;
+  const [long, short] = streams;
   long?.sendData(Buffer.alloc(10_000_000));
   short?.sendData(Buffer.alloc(100));
   short?.end();
@@ -186,7 +186,7 @@ test('300,000 queued stream messages are sent without quadratic slowdown', async
   const writer = new FrameWriter(credit as unknown as Socket);
   writer.windowUpdate(1, 32_768);
   writer.flush();
-  const works = await relativeCpuCost(() => {
+  const cost = await relativeCpuCost(() => {
     for (let taken = 0; taken < 6_000_000; taken += 32_768) {
       connection.receive(Buffer.concat(credit.written));
     }
@@ -194,5 +194,5 @@ test('300,000 queued stream messages are sent without quadratic slowdown', async
   await new Promise((resolve) => setImmediate(resolve));
   assert.ok(Buffer.concat(socket.written).length > 6_000_000);
   // Quadratic time would be about a minute, or 1000 units of reference work.
-  assert.ok(works < 100, `${works} units of reference work`);
+  assert.ok(cost < 100, `${cost} units of reference work`);
 });

@@ -7,9 +7,9 @@ import { FakeSocket } from './fake-socket.ts';
 
 test('the block pool frees idle blocks', async (context) => {
   // Other tests of this process may have started the real timer of the shared module.
-  const own = new URL('../../src/rpc/block-pool.js?own', import.meta.url).href;
+  const freshModuleUrl = new URL('../../src/rpc/block-pool.js?own', import.meta.url).href;
   const { releaseBlock, acquireBlock }: typeof import('../../src/rpc/block-pool.ts') = await import(
-    own
+    freshModuleUrl
   );
   context.mock.timers.enable({ apis: ['setTimeout'] });
   const blocks = Array.from({ length: 10 }, acquireBlock);

@@ -13,13 +13,15 @@ import type { Stream } from '../../src/rpc/http2/stream.ts';
 import { StreamIds } from '../../src/rpc/http2/stream-ids.ts';
 import { framed } from './framed.ts';
 
-const answer = [':status', '200', 'content-type', 'application/grpc'];
+const responseHeaders = [':status', '200', 'content-type', 'application/grpc'];
 const ok = ['grpc-status', '0'];
 
 type OnStream = NonNullable<ConnectionOptions['onStream']>;
 
 /** A client, and the server's side of its connection. */
-async function link(onStream: OnStream): Promise<{ client: GrpcClient; server: Connection }> {
+async function connectPair(
+  onStream: OnStream,
+): Promise<{ client: GrpcClient; server: Connection }> {
   const listener = createServer();
   const connected = new Promise<Connection>((resolve) => {
     listener.on('connection', (socket) => {
@@ -35,18 +37,18 @@ async function link(onStream: OnStream): Promise<{ client: GrpcClient; server: C
   return { client, server: await connected };
 }
 
-const nothing = Buffer.alloc(0);
+const emptyMessage = Buffer.alloc(0);
 
 test('after GOAWAY, earlier gRPC calls complete and later ones are refused', async () => {
   const streams: Stream[] = [];
-  const { client, server } = await link((stream) => {
+  const { client, server } = await connectPair((stream) => {
     streams.push(stream);
     if (streams.length === 2) server.output.goAway(1, 0, '');
     return null;
   });
-  const first = client.unary('/first', nothing);
-  await assert.rejects(client.unary('/second', nothing), CallNotStartedError);
-  streams[0]?.sendHeaders(answer);
+  const first = client.unary('/first', emptyMessage);
+  await assert.rejects(client.unary('/second', emptyMessage), CallNotStartedError);
+  streams[0]?.sendHeaders(responseHeaders);
   streams[0]?.sendData(framed(Buffer.from('x')));
   streams[0]?.end(ok);
   assert.equal(String(await first), 'x');
@@ -54,10 +56,10 @@ test('after GOAWAY, earlier gRPC calls complete and later ones are refused', asy
 
 test('the gRPC client ignores late responses to thousands of cancelled calls', async () => {
   const streams: Stream[] = [];
-  const { client } = await link((stream) => {
+  const { client } = await connectPair((stream) => {
     streams.push(stream);
     if (streams.length === 3000) cancelAll();
-    if (streams.length > 3000) stream.sendHeaders([...answer, 'grpc-status', '5'], true);
+    if (streams.length > 3000) stream.sendHeaders([...responseHeaders, 'grpc-status', '5'], true);
     return null;
   });
   const receiver = { onMessage() {}, onEnd() {} };
@@ -65,17 +67,17 @@ test('the gRPC client ignores late responses to thousands of cancelled calls', a
   const cancelAll = (): void => {
     for (const call of calls) call.cancel();
     for (const stream of streams) {
-      stream.sendHeaders(answer);
-      stream.sendData(framed(nothing));
+      stream.sendHeaders(responseHeaders);
+      stream.sendData(framed(emptyMessage));
       stream.end(ok);
     }
   };
   while (streams.length < 3000) await new Promise((resolve) => setImmediate(resolve));
-  await assert.rejects(client.unary('/next', nothing), { code: codes.notFound });
+  await assert.rejects(client.unary('/next', emptyMessage), { code: codes.notFound });
 });
 
 test('a gRPC call that fails after a large response delivers the whole response and the status', async () => {
-  const { client } = await link((stream, headers) =>
+  const { client } = await connectPair((stream, headers) =>
     serveCall(stream, headers, {
       maxMessageBytes: 100,
       methods: new Map([
@@ -101,22 +103,22 @@ test('a gRPC call that fails after a large response delivers the whole response 
       bytes += length;
     };
     // The client leaves its side of the stream open.
-    client.stream('/long', {}, { onMessage, onEnd: resolve }).send(nothing);
+    client.stream('/long', {}, { onMessage, onEnd: resolve }).send(emptyMessage);
   });
   assert.deepEqual([bytes, String(error)], [5_000_000, 'GrpcError: no more']);
 });
 
 test('a large compressed response is delivered even if the trailers follow immediately', async () => {
-  const { client } = await link((stream) => {
+  const { client } = await connectPair((stream) => {
     const message = framed(gzipSync(text));
     message[0] = 1;
-    stream.sendHeaders([...answer, 'grpc-encoding', 'gzip']);
+    stream.sendHeaders([...responseHeaders, 'grpc-encoding', 'gzip']);
     stream.sendData(message);
     stream.end(ok);
     return null;
   });
   const text = randomBytes(100_000);
-  assert.ok((await client.unary('/long', nothing)).equals(text));
+  assert.ok((await client.unary('/long', emptyMessage)).equals(text));
 });
 
 test('an HTTP/2 connection opens no more streams when its stream IDs are exhausted', () => {

@@ -16,14 +16,14 @@ class Client {
   readonly #encoder = new HeaderEncoder();
   readonly #server: Connection;
   #nextId = 1;
-  readonly answers: Stream[] = [];
+  readonly serverStreams: Stream[] = [];
 
   constructor() {
     const socket = new FakeSocket();
     this.#server = new Connection(socket as unknown as Socket, {
       isServer: true,
       onStream: (stream) => {
-        this.answers.push(stream);
+        this.serverStreams.push(stream);
         return null;
       },
     });
@@ -32,7 +32,7 @@ class Client {
     this.#send();
   }
 
-  get isServed(): boolean {
+  get isConnected(): boolean {
     return this.#server.isOpen;
   }
 
@@ -63,7 +63,7 @@ class Client {
 }
 
 /** Mocks the clock. Returns a function that advances it by a number of milliseconds. */
-function stopTime(context: TestContext): (ms: number) => void {
+function mockClock(context: TestContext): (ms: number) => void {
   let nowMs = 0;
   context.mock.method(performance, 'now', () => nowMs);
   return (ms) => {
@@ -72,37 +72,37 @@ function stopTime(context: TestContext): (ms: number) => void {
 }
 
 test('control frames that acknowledge received data do not trigger HTTP/2 flood protection', (context) => {
-  stopTime(context);
+  mockClock(context);
   const client = new Client();
   client.open();
   for (let event = 0; event < 30_000; event++) {
-    client.answers[0]?.sendNow(1, Buffer.alloc(1), []);
+    client.serverStreams[0]?.sendNow(1, Buffer.alloc(1), []);
     client.ping();
   }
-  assert.ok(client.isServed);
+  assert.ok(client.isConnected);
 });
 
 test('days of keepalive pings on an idle connection do not trigger HTTP/2 flood protection', (context) => {
-  const pass = stopTime(context);
+  const advance = mockClock(context);
   const client = new Client();
   client.open();
   for (let pings = 0; pings < 30_000; pings++) {
     client.ping();
-    pass(10_000);
+    advance(10_000);
   }
-  assert.ok(client.isServed);
+  assert.ok(client.isConnected);
 });
 
 test('HTTP/2 flood protection limits the rate of stream cancellations, but not their total', (context) => {
-  const pass = stopTime(context);
+  const advance = mockClock(context);
   const client = new Client();
   for (let watches = 0; watches < 30_000; watches++) {
     client.cancel(client.open());
-    pass(1);
+    advance(1);
   }
-  assert.ok(client.isServed);
-  for (let watches = 0; watches < 30_000 && client.isServed; watches++) {
+  assert.ok(client.isConnected);
+  for (let watches = 0; watches < 30_000 && client.isConnected; watches++) {
     client.cancel(client.open());
   }
-  assert.equal(client.isServed, false);
+  assert.equal(client.isConnected, false);
 });

@@ -99,7 +99,7 @@ async function clientOf(port: number): Promise<GrpcClient> {
   return client;
 }
 
-const fails = (code: number, message: RegExp) => (error: unknown) =>
+const isGrpcError = (code: number, message: RegExp) => (error: unknown) =>
   error instanceof GrpcError && error.code === code && message.test(error.message);
 
 test('concurrent unary gRPC calls of any size succeed on one connection', async () => {
@@ -118,20 +118,20 @@ test('concurrent unary gRPC calls of any size succeed on one connection', async 
 test('a gRPC error reaches the client with its status code and message', async () => {
   const client = await clientOf(await serve());
   const call = (path: string, bytes = 0) => client.unary(path, Buffer.alloc(bytes));
-  await assert.rejects(call('/test.Test/Fail'), fails(codes.notFound, /^nothing à 100 %$/));
+  await assert.rejects(call('/test.Test/Fail'), isGrpcError(codes.notFound, /^nothing à 100 %$/));
   const { unimplemented, resourceExhausted } = codes;
-  await assert.rejects(call('/test.Test/Refuse'), fails(codes.unavailable, /^not now$/));
+  await assert.rejects(call('/test.Test/Refuse'), isGrpcError(codes.unavailable, /^not now$/));
   await assert.rejects(
     call('/test.Test/None'),
-    fails(unimplemented, /^unknown method None for service test.Test$/),
+    isGrpcError(unimplemented, /^unknown method None for service test.Test$/),
   );
   await assert.rejects(
     call('/other.Test/None'),
-    fails(unimplemented, /^unknown service other.Test$/),
+    isGrpcError(unimplemented, /^unknown service other.Test$/),
   );
   await assert.rejects(
     call('/test.Test/Echo', 2_200_000),
-    fails(resourceExhausted, /received message larger than max \(2200000 vs. 2097152\)/),
+    isGrpcError(resourceExhausted, /received message larger than max \(2200000 vs. 2097152\)/),
   );
   assert.equal((await call('/test.Test/Echo', 3)).length, 3, 'the connection still works');
 });
@@ -139,7 +139,10 @@ test('a gRPC error reaches the client with its status code and message', async (
 test('a gRPC call fails when its deadline expires', async () => {
   const client = await clientOf(await serve());
   const call = client.unary('/test.Test/Silent', Buffer.alloc(0), { timeoutMs: 20 });
-  await assert.rejects(call, fails(codes.deadlineExceeded, /no response before the deadline/));
+  await assert.rejects(
+    call,
+    isGrpcError(codes.deadlineExceeded, /no response before the deadline/),
+  );
 });
 
 test('a gRPC call on a lost connection fails immediately', async () => {
@@ -147,8 +150,8 @@ test('a gRPC call on a lost connection fails immediately', async () => {
   const call = () => client.unary('/test.Test/Silent', Buffer.alloc(0));
   const first = call();
   client.close();
-  await assert.rejects(first, fails(codes.unavailable, /was lost/));
-  await assert.rejects(call(), fails(codes.unavailable, /is closed/));
+  await assert.rejects(first, isGrpcError(codes.unavailable, /was lost/));
+  await assert.rejects(call(), isGrpcError(codes.unavailable, /is closed/));
 });
 
 test("the gRPC server reads a streaming call's metadata, and ends the call at its deadline", async () => {
@@ -186,13 +189,13 @@ test('a gRPC call on a closed connection fails as not started, so it can be retr
 
 test('a gRPC stream carries messages both ways, and the server is notified of cancellation', async () => {
   const client = await clientOf(await serve());
-  const answers: string[] = [];
+  const responses: string[] = [];
   await new Promise<void>((resolve) => {
     const stream = client.stream(
       '/test.Test/Double',
       {},
       {
-        onMessage: (message) => answers.push(String(message)),
+        onMessage: (message) => responses.push(String(message)),
         onEnd: (error) => {
           assert.equal(error, null);
           resolve();
@@ -202,7 +205,7 @@ test('a gRPC stream carries messages both ways, and the server is notified of ca
     for (const message of ['a', 'b']) stream.send(Buffer.from(message));
     stream.end();
   });
-  assert.deepEqual(answers, ['a', 'a', 'b', 'b']);
+  assert.deepEqual(responses, ['a', 'a', 'b', 'b']);
   const stream = client.stream('/test.Test/Double', {}, { onMessage: () => {}, onEnd: () => {} });
   stream.cancel();
   while (!cancelled.includes('double')) await client.unary('/test.Test/Echo', Buffer.alloc(1));
@@ -264,7 +267,7 @@ test('the gRPC client can call a node:http2 server', async () => {
   const client = await clientOf((server.address() as AddressInfo).port);
   const request = Buffer.alloc(300_000, 'z');
   assert.ok((await client.unary('/known', request)).equals(request));
-  await assert.rejects(client.unary('/other', request), fails(codes.notFound, /^no way$/));
+  await assert.rejects(client.unary('/other', request), isGrpcError(codes.notFound, /^no way$/));
   client.close();
   server.close();
 });
@@ -286,11 +289,11 @@ test('the gRPC server disconnects a flooding client, and keeps serving others', 
     const socket = connect(port, '127.0.0.1');
     socket.on('error', () => {});
     const closed = new Promise((resolve) => socket.on('close', resolve));
-    const heard: Buffer[] = [];
-    socket.on('data', (chunk: Buffer) => heard.push(chunk));
+    const received: Buffer[] = [];
+    socket.on('data', (chunk: Buffer) => received.push(chunk));
     socket.write(Buffer.concat([hello, flood]));
     await closed;
-    assert.match(Buffer.concat(heard).toString('latin1'), /too many frames|too long/);
+    assert.match(Buffer.concat(received).toString('latin1'), /too many frames|too long/);
   }
   assert.equal((await client.unary('/test.Test/Echo', Buffer.alloc(3))).length, 3);
 });

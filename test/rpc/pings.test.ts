@@ -15,7 +15,7 @@ test("every HTTP/2 ping is acknowledged in the same event loop turn, including g
     writePhase.run();
     server.receive(Buffer.concat(clientSocket.written.splice(0)));
     writePhase.run();
-    const answer = Buffer.concat(socket.written.splice(0)).toString('hex');
-    assert.ok(answer.endsWith(`000008060100000000${payload}`), answer);
+    const response = Buffer.concat(socket.written.splice(0)).toString('hex');
+    assert.ok(response.endsWith(`000008060100000000${payload}`), response);
   }
 });

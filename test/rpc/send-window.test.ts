@@ -14,9 +14,9 @@ test('a connection WINDOW_UPDATE resumes ready streams, skipping blocked and clo
     let rest = bytes;
     const stream = {
       sendWindow: 0,
-      pump(mostBytes = Number.POSITIVE_INFINITY) {
+      pump(maxBytes = Number.POSITIVE_INFINITY) {
         assert.ok(++calls < 100, 'pump is not called in an endless loop');
-        const part = isAllowed ? Math.min(rest, mostBytes, window.remainingBytes) : 0;
+        const part = isAllowed ? Math.min(rest, maxBytes, window.remainingBytes) : 0;
         rest -= part;
         window.remainingBytes -= part;
         if (part > 0) sent.push(`${name} ${part}`);

@@ -34,8 +34,8 @@ test('reads from many sockets are spread over event loop turns, but a lease rene
   const { done, work, longestTurnMs } = setUp(t);
   const arrive = (id: number, bytes: number): void => {
     const socket = new PassThrough();
-    const intake = new ReadThrottle(socket as unknown as Socket, () => false);
-    socket.on('data', (chunk) => intake.admit(chunk, () => work(id))).write(Buffer.alloc(bytes));
+    const throttle = new ReadThrottle(socket as unknown as Socket, () => false);
+    socket.on('data', (chunk) => throttle.admit(chunk, () => work(id))).write(Buffer.alloc(bytes));
   };
   for (const id of ids) arrive(id, 1000);
   arrive(-1, 24);

@@ -21,8 +21,8 @@ for (const text of interfaces) {
     assert.ok(section !== undefined, `no section "${kind}"`);
     const [body = ''] = text.split(/^}/m);
     const fields = [...body.matchAll(/^ {2}readonly (\w+):/gm)].map(([, name]) => name);
-    const unsaid = fields.filter((name) => name !== 'kind' && name !== 'term');
-    for (const name of unsaid)
+    const ownFields = fields.filter((name) => name !== 'kind' && name !== 'term');
+    for (const name of ownFields)
       assert.ok(section.includes(`\`${name}\``), `${kind}: undocumented field ${name}`);
   });
 }

@@ -27,30 +27,30 @@ function failWith(message: string): never {
 
 function check(scenario: Scenario): string[] {
   const { path, code, rule } = scenario;
-  const faults = code
+  const problems = code
     .filter((reference) => !isDefined(reference))
     .map(({ file, name }) => `${path}: ${file} does not define ${name}`);
   const other = rules.get(rule);
-  if (other !== undefined) faults.push(`${path} shows the same rule as ${other}`);
+  if (other !== undefined) problems.push(`${path} shows the same rule as ${other}`);
   rules.set(rule, path);
 
   const { text, failures, expectations } = runScenario(scenario);
-  faults.push(...failures);
-  if (expectations === 0) faults.push(`${path}: a scenario needs at least one "expect"`);
+  problems.push(...failures);
+  if (expectations === 0) problems.push(`${path}: a scenario needs at least one "expect"`);
   const lineCount = text.split('\n').length;
   if (lineCount > lineCountMax) {
-    faults.push(
+    problems.push(
       `${path}: ${lineCount} lines exceed the limit of ${lineCountMax}. Hide the ` +
         'unrelated details with quiet, hide, elect or settle NODE...',
     );
   }
-  if (text === scenario.text) return faults;
+  if (text === scenario.text) return problems;
   if (isUpdate) {
     writeFileSync(scenarioFile(path), text);
-    return faults;
+    return problems;
   }
   return [
-    ...faults,
+    ...problems,
     `${path}: the trace has changed (-: in the file, +: now). If that is intended, run make scenarios.`,
     diffLines(scenario.text, text),
   ];
@@ -61,12 +61,12 @@ const rules = new Map<string, string>();
 
 for (const path of scenarioPaths()) {
   test(path.replace(/\.txt$/, ''), () => {
-    let faults: string[];
+    let problems: string[];
     try {
-      faults = check(readScenario(path));
+      problems = check(readScenario(path));
     } catch (error) {
-      faults = [error instanceof ScriptError ? error.message : `${path}: ${String(error)}`];
+      problems = [error instanceof ScriptError ? error.message : `${path}: ${String(error)}`];
     }
-    if (faults.length > 0) failWith(faults.join('\n'));
+    if (problems.length > 0) failWith(problems.join('\n'));
   });
 }

@@ -5,7 +5,7 @@ import { EngineFault } from '../../src/lsm/index.ts';
 import { FileMonitor, type MonitoredNode } from '../../src/startup/file-monitor.ts';
 import { quotaError } from '../common/quota-error.ts';
 
-const fault = new EngineFault('damaged', '1.table', 'its checksum is wrong');
+const corruption = new EngineFault('damaged', '1.table', 'its checksum is wrong');
 
 /** Monitors a follower that has reached its daily self-healing limit, and whose scrub finds all files intact. */
 async function startMonitor() {
@@ -38,18 +38,18 @@ async function startMonitor() {
 
 test('a node at its daily self-healing limit never reports its corruption as self-repairable', async () => {
   const { watch } = await startMonitor();
-  watch.reportDamage(fault);
+  watch.reportDamage(corruption);
   assert.equal(watch.damaged?.repairability, 'tooOften');
 });
 
 test('a replica that halts on corruption restarts if a later scrub found all its files intact', async () => {
   const { clock, watch } = await startMonitor();
-  assert.equal(watch.stepAfter(fault).kind, 'stop');
-  watch.reportDamage(fault);
-  assert.equal(watch.stepAfter(fault).kind, 'requestRepair');
+  assert.equal(watch.stepAfter(corruption).kind, 'stop');
+  watch.reportDamage(corruption);
+  assert.equal(watch.stepAfter(corruption).kind, 'requestRepair');
   await clock.advance(60_000);
   assert.equal(watch.damaged, null);
-  assert.equal(watch.stepAfter(fault).kind, 'start');
+  assert.equal(watch.stepAfter(corruption).kind, 'start');
   assert.equal(watch.stepAfter(new Error('the machine threw')).kind, 'stop');
   assert.equal(watch.stepAfter(quotaError('fsync')).kind, 'awaitSpace');
 });

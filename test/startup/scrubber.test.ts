@@ -7,7 +7,7 @@ import { Scrubber } from '../../src/startup/scrubber.ts';
 const mebibyte = 2 ** 20;
 
 /** Creates a scrubber over simulated files that total `bytes`. Each step takes `stepMs`. */
-function scrubOf(bytes: number, stepMs = 0) {
+function createScrubber(bytes: number, stepMs = 0) {
   const clock = new VirtualClock();
   const events: string[] = [];
   /** The start time of each scrub. */
@@ -37,7 +37,7 @@ function scrubOf(bytes: number, stepMs = 0) {
 }
 
 test('a small directory is scrubbed soon after startup, and then every 10 to 15 seconds', async () => {
-  const { clock, scrub, starts, begin } = scrubOf(32 * mebibyte);
+  const { clock, scrub, starts, begin } = createScrubber(32 * mebibyte);
   begin();
   await clock.advance(30_000);
   assert.deepEqual(starts, [1000, 13_000, 25_000]);
@@ -46,21 +46,21 @@ test('a small directory is scrubbed soon after startup, and then every 10 to 15 
 });
 
 test('a large directory is scrubbed at an average of 4 MiB per second', async () => {
-  const { clock, starts, begin } = scrubOf(400 * mebibyte);
+  const { clock, starts, begin } = createScrubber(400 * mebibyte);
   begin();
   await clock.advance(102_000);
   assert.deepEqual(starts, [1000, 101_000]);
 });
 
 test('a background scrub on a slow disk spends only a tenth of its time reading', async () => {
-  const { clock, scrub, begin } = scrubOf(5 * mebibyte, 20);
+  const { clock, scrub, begin } = createScrubber(5 * mebibyte, 20);
   begin();
   await clock.advance(5000);
   assert.equal(scrub.lastPassMs, 1000 + 10 * 10 * 20);
 });
 
 test('concurrent checkNow calls share one full-speed scrub that starts after the call', async () => {
-  const { clock, events, starts, checkNow, begin } = scrubOf(50 * mebibyte, 1);
+  const { clock, events, starts, checkNow, begin } = createScrubber(50 * mebibyte, 1);
   begin();
   await clock.advance(1050);
   checkNow('a');
@@ -75,7 +75,7 @@ test('concurrent checkNow calls share one full-speed scrub that starts after the
 });
 
 test('Scrubber.checkNow waits until the files are open, and resolves after corruption is reported', async () => {
-  const { clock, scrub, events, files, checkNow, begin } = scrubOf(mebibyte);
+  const { clock, scrub, events, files, checkNow, begin } = createScrubber(mebibyte);
   files.error = new StoreRefusal('damaged', 'a.wal', 'it has changed', '.');
   checkNow('checked');
   await clock.advance(5000);
@@ -86,7 +86,7 @@ test('Scrubber.checkNow waits until the files are open, and resolves after corru
 });
 
 test('the scrub counts files that cannot be opened as neither corrupt nor verified', async () => {
-  const { clock, events, files, checkNow, begin } = scrubOf(mebibyte);
+  const { clock, events, files, checkNow, begin } = createScrubber(mebibyte);
   files.error = Object.assign(new Error('too many open files'), { code: 'EMFILE' });
   checkNow('checked');
   begin();
@@ -97,7 +97,7 @@ test('the scrub counts files that cannot be opened as neither corrupt nor verifi
 });
 
 test('a scrub pass that is stopped early does not count as complete', async () => {
-  const { clock, scrub, events, checkNow, begin } = scrubOf(50 * mebibyte, 1);
+  const { clock, scrub, events, checkNow, begin } = createScrubber(50 * mebibyte, 1);
   checkNow('checked');
   begin();
   await clock.advance(10);
@@ -106,7 +106,7 @@ test('a scrub pass that is stopped early does not count as complete', async () =
 });
 
 test('stopping a scrub in progress ends it and closes its files', async () => {
-  const { clock, scrub, starts, files, begin } = scrubOf(50 * mebibyte);
+  const { clock, scrub, starts, files, begin } = createScrubber(50 * mebibyte);
   begin();
   await clock.advance(1100);
   assert.equal(files.open, 1);

@@ -9,12 +9,13 @@ export async function cpuMs(action: () => unknown): Promise<number> {
 }
 
 /** A fixed reference workload. It takes about 80 ms, and longer on a slower machine. */
-export function work(): void {
-  const texts = Array.from({ length: 100_000 }, (_, at) => `text ${at}`);
-  if (JSON.parse(JSON.stringify(texts)).length !== texts.length) throw new Error('JSON is broken');
+export function referenceWorkload(): void {
+  const strings = Array.from({ length: 100_000 }, (_, at) => `text ${at}`);
+  if (JSON.parse(JSON.stringify(strings)).length !== strings.length)
+    throw new Error('JSON is broken');
 }
 
 /** The CPU time of an action, as a multiple of the reference workload's. */
 export async function relativeCpuCost(action: () => unknown): Promise<number> {
-  return (await cpuMs(action)) / (await cpuMs(work));
+  return (await cpuMs(action)) / (await cpuMs(referenceWorkload));
 }

@@ -14,7 +14,7 @@ export function repositoryFile(path: string): string {
   return fileURLToPath(new URL(`../../../${path}`, import.meta.url));
 }
 
-export interface Ended {
+export interface ProcessResult {
   readonly status: number | null;
   readonly signal: NodeJS.Signals | null;
   readonly stdout: string;
@@ -25,7 +25,7 @@ export class Child {
   readonly process: ChildProcessWithoutNullStreams;
   stdout = '';
   stderr = '';
-  readonly ended: Promise<Ended>;
+  readonly ended: Promise<ProcessResult>;
   #onOutput: () => void = () => {};
 
   constructor(file: string, args: readonly string[] = [], env: Record<string, string> = {}) {
@@ -74,7 +74,7 @@ export function run(
   file: string,
   args: readonly string[],
   env: Record<string, string> = {},
-): Promise<Ended> {
+): Promise<ProcessResult> {
   const child = new Child(file, args, env);
   child.process.stdin.end();
   return child.ended;

@@ -6,12 +6,12 @@ import { runInNewContext } from 'node:vm';
 
 setFlagsFromString('--expose-gc');
 
-export const collectAll: () => void = runInNewContext('gc');
+export const collectGarbage: () => void = runInNewContext('gc');
 
 /** Counts the objects that survive garbage collection. */
 export async function countRetained(objects: readonly WeakRef<object>[]): Promise<number> {
   // Yield first, because a `WeakRef` keeps its target alive until the end of the current event loop turn.
   await setImmediate();
-  collectAll();
+  collectGarbage();
   return objects.filter((object) => object.deref() !== undefined).length;
 }

@@ -28,11 +28,11 @@ interface Register {
 /** Whether `make deep` is running. Randomized tests try more inputs in that case. */
 export const isDeep: boolean = process.env['DEEP'] === '1';
 
-const leaveOut: Register = () => {};
+const omitTest: Register = () => {};
 
-export const integrationTest: Register = process.env['QUICK'] === '1' ? leaveOut : test;
+export const integrationTest: Register = process.env['QUICK'] === '1' ? omitTest : test;
 
-export const deepTest: Register = isDeep ? test : leaveOut;
+export const deepTest: Register = isDeep ? test : omitTest;
 
 /** Chooses the test tier for one case of a table-driven test: unless `isUsual`, the case runs only in `make deep`. */
 export function deepUnless(isUsual: boolean): Register {

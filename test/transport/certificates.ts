@@ -3,7 +3,7 @@
  * `openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:prime256v1 -nodes -days 36500`.
  */
 
-export const own: { readonly key: string; readonly cert: string } = {
+export const trusted: { readonly key: string; readonly cert: string } = {
   key: `-----BEGIN PRIVATE KEY-----
 MIGHAgEAMBMGByqGSM49AgEGCCqGSM49AwEHBG0wawIBAQQgRq5sNe60FLpIYfeR
 B3ya8WSbj6ro+fnns6M6NitxE0OhRANCAATrCPBWDssizqnOE5jpT/Tuue9YLXAx
@@ -24,7 +24,7 @@ WHuwpdSxYPEh5FUtGB1++Gxz8D7MI5Kaw0mkwJ1NAiAIBKdU9yTMsshEhNIB1NZS
 `,
 };
 
-export const foreign: { readonly key: string; readonly cert: string } = {
+export const untrusted: { readonly key: string; readonly cert: string } = {
   key: `-----BEGIN PRIVATE KEY-----
 MIGHAgEAMBMGByqGSM49AgEGCCqGSM49AwEHBG0wawIBAQQgsObW14+zmUhy7g21
 CnovV7f8L3VBk0m+w2oVotGhEV+hRANCAASoZ1U/XKguPKe7UhTG+dS1Ts5FFziH

@@ -122,9 +122,9 @@ test('a handshake in which only numbers changed is delta-encoded in a few bytes'
   const [sender, receiver] = [new HandshakeDeltas(), new HandshakeDeltas()];
   const ids = Array.from({ length: 100 }, (_, at) => Math.sin(at).toString(36));
   const sizes = [1000, 1007, 1020].map((mark) => {
-    const greeting = JSON.stringify({ ids, mark });
-    const change = sender.encode(greeting);
-    assert.equal(receiver.decode(change), greeting);
+    const handshake = JSON.stringify({ ids, mark });
+    const change = sender.encode(handshake);
+    assert.equal(receiver.decode(change), handshake);
     return change.length;
   });
   assert.ok(Math.max(...sizes.slice(1)) < 50, `${sizes}`);

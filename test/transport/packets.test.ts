@@ -40,8 +40,11 @@ test('log entries are encoded once for all followers, and the cache never return
 });
 
 test('a decoded peer message is unchanged when the network reuses its receive buffer', () => {
-  const asItIs = { encode: (bytes: Uint8Array) => bytes, decode: (bytes: Uint8Array) => bytes };
-  const format = { command: asItIs, result: asItIs };
+  const identityFormat = {
+    encode: (bytes: Uint8Array) => bytes,
+    decode: (bytes: Uint8Array) => bytes,
+  };
+  const format = { command: identityFormat, result: identityFormat };
   const membership = { index: 0, membership: { voters: ['a', 'b'], outgoing: [], learners: [] } };
   for (const length of [1, 5000, 100_000]) {
     const data = Buffer.alloc(length, 7);
@@ -70,7 +73,7 @@ test('a decoded peer message is unchanged when the network reuses its receive bu
         Uint8Array,
         Uint8Array
       >;
-      const payload = messageFields(sent, format, new EntryEncoder(asItIs));
+      const payload = messageFields(sent, format, new EntryEncoder(identityFormat));
       const bytes = encodePacket({ kind: 'direct', payload });
       const packet = decodePacket(bytes);
       assert.ok(packet.kind === 'direct');

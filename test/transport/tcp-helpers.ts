@@ -112,7 +112,7 @@ export function addressOf(server: Server): string {
   return `127.0.0.1:${address.port}`;
 }
 
-export function listening(server: Server, port = 0): Promise<Server> {
+export function listenLocally(server: Server, port = 0): Promise<Server> {
   return new Promise((resolve) => server.listen(port, '127.0.0.1', () => resolve(server)));
 }
 
@@ -150,7 +150,7 @@ export class RawClient {
     });
   }
 
-  hello(changes: { readonly [field: string]: unknown } = {}): void {
+  hello(overrides: { readonly [field: string]: unknown } = {}): void {
     const hello = {
       protocol: 'raftwright',
       version: 2,
@@ -160,7 +160,7 @@ export class RawClient {
       to: 'a',
       life: 'x',
       isDurable: true,
-      ...changes,
+      ...overrides,
     };
     this.socket.write(frame('hello', Buffer.from(JSON.stringify(hello))));
   }

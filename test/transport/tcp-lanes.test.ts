@@ -5,11 +5,11 @@ import { connect, createServer, type Socket } from 'node:net';
 import { type TestContext, test } from 'node:test';
 import { type Frame, FrameReader, frame } from '../../src/transport/tcp/frames.ts';
 import { joinBody, parseAddress } from '../../src/transport/tcp/hello.ts';
-import { own } from './certificates.ts';
+import { trusted } from './certificates.ts';
 import {
   addressOf,
   freeAddresses,
-  listening,
+  listenLocally,
   openTestNode,
   RawClient,
   sleep,
@@ -24,27 +24,27 @@ async function open(
   addresses: { readonly [node: string]: string },
   options: TestNodeOptions = {},
 ): Promise<TestNode> {
-  const station = await openTestNode(id, addresses, options);
-  t.after(() => station.links.close());
-  return station;
+  const node = await openTestNode(id, addresses, options);
+  t.after(() => node.links.close());
+  return node;
 }
 
 /** A connection through the proxy. */
 interface Pipe {
-  readonly caller: Socket;
-  readonly called: Socket;
+  readonly client: Socket;
+  readonly upstream: Socket;
 }
 
 /** Node a reaches node b through a proxy. Its first connection is the main lane, and its second the bulk lane. */
 async function throughProxy(t: TestContext, options: TestNodeOptions = {}) {
   const addresses = await freeAddresses('a', 'b');
   const pipes: Pipe[] = [];
-  const proxy = createServer((caller) => {
-    const called = connect(parseAddress(addresses['b'] ?? ''));
-    pipes.push({ caller, called });
+  const proxy = createServer((client) => {
+    const upstream = connect(parseAddress(addresses['b'] ?? ''));
+    pipes.push({ client, upstream });
     for (const [from, to] of [
-      [caller, called],
-      [called, caller],
+      [client, upstream],
+      [upstream, client],
     ] as const) {
       from.pipe(to);
       from.on('error', () => {}).on('close', () => to.destroy());
@@ -52,10 +52,10 @@ async function throughProxy(t: TestContext, options: TestNodeOptions = {}) {
   });
   t.after(() => {
     proxy.close();
-    for (const { caller } of pipes) caller.destroy();
+    for (const { client } of pipes) client.destroy();
   });
   const b = await open(t, 'b', addresses, options);
-  const a = await open(t, 'a', { ...addresses, b: addressOf(await listening(proxy)) }, options);
+  const a = await open(t, 'a', { ...addresses, b: addressOf(await listenLocally(proxy)) }, options);
   const sendBulk = (text: string): void => a.links.send('b', Buffer.from(text), 'bulk');
   await until('a is connected', () => a.events.includes('connected b'));
   sendBulk('first');
@@ -69,11 +69,11 @@ async function throughProxy(t: TestContext, options: TestNodeOptions = {}) {
 
 for (const [name, options] of [
   ['without TLS', {}],
-  ['with TLS', { tls: { ...own, ca: own.cert } }],
+  ['with TLS', { tls: { ...trusted, ca: trusted.cert } }],
 ] as const) {
   test(`a small message overtakes a large one that is stuck on the bulk connection, ${name}`, async (t) => {
     const { a, b, bulk, sendBulk } = await throughProxy(t, options);
-    bulk.caller.unpipe();
+    bulk.client.unpipe();
     const long = 'x'.repeat(8_000_000);
     sendBulk(long);
     sendBulk('behind');
@@ -81,7 +81,7 @@ for (const [name, options] of [
     await until('the small message has arrived', () => b.received.length > 0);
     assert.deepEqual(b.received, ['a: urgent']);
     assert.ok((a.links.measures?.('b')?.waitingBytes ?? 0) > long.length);
-    bulk.caller.pipe(bulk.called);
+    bulk.client.pipe(bulk.upstream);
     await until('all messages have arrived', () => b.received.length === 3);
     assert.deepEqual(b.received.slice(1), [`a: ${long}`, 'a: behind']);
     await until('a measures no backlog', () => (a.links.measures?.('b')?.waitingBytes ?? 0) < 100);
@@ -90,11 +90,11 @@ for (const [name, options] of [
 
 test('a slowly arriving message signals liveness to both ends, and keeps a link open without pings', async (t) => {
   const { a, b, pipes, bulk, sendBulk } = await throughProxy(t);
-  for (const { caller } of pipes) caller.unpipe();
+  for (const { client } of pipes) client.unpipe();
   sendBulk('x'.repeat(100_000));
   for (let piece = 0; piece < 50; piece++) {
-    await until('the proxy has buffered data', () => bulk.caller.readableLength >= 1000);
-    bulk.called.write(bulk.caller.read(1000));
+    await until('the proxy has buffered data', () => bulk.client.readableLength >= 1000);
+    bulk.upstream.write(bulk.client.read(1000));
     await sleep(100);
   }
   assert.ok(a.events.includes('alive b') && b.events.includes('alive a'));
@@ -113,8 +113,8 @@ for (const fault of ['ends', 'is silent'] as const) {
     const { a, b, pipes, bulk, sendBulk } = await throughProxy(t);
     a.events.length = 0;
     const before = pipes.length;
-    if (fault === 'ends') bulk.caller.destroy();
-    else bulk.caller.unpipe();
+    if (fault === 'ends') bulk.client.destroy();
+    else bulk.client.unpipe();
     await until('the loss is reported', () => a.events.includes('perhaps lost to b'));
     sendBulk('again');
     await until('the message has arrived', () => b.received.includes('a: again'));
@@ -141,9 +141,12 @@ test('a bulk connection must present an unused token from an open main connectio
   const token = Buffer.from(main.frames[0]?.body ?? []).toString();
   const bulk = join(joinBody({ from: 'b', token }), 'right');
   await until('the message has arrived', () => a.received.length > 0);
-  const lonely = 'the bulk connection of b matches no open main connection';
-  assert.equal(await refusalOf(join(joinBody({ from: 'b', token }), 'twice')), lonely);
-  assert.equal(await refusalOf(join(joinBody({ from: 'b', token: 'guess' }), 'wrong')), lonely);
+  const noMainConnection = 'the bulk connection of b matches no open main connection';
+  assert.equal(await refusalOf(join(joinBody({ from: 'b', token }), 'twice')), noMainConnection);
+  assert.equal(
+    await refusalOf(join(joinBody({ from: 'b', token: 'guess' }), 'wrong')),
+    noMainConnection,
+  );
   assert.equal(
     await refusalOf(join(Buffer.from('null'), 'empty')),
     'the join frame lacks a node name or a token',
@@ -165,18 +168,18 @@ test('a peer from an earlier release gets one connection, and only frame kinds t
     });
   });
   t.after(() => old.close());
-  let tell = (_greeting: string): void => {};
+  let sendHandshake = (_handshake: string): void => {};
   const gate: TestNodeOptions['gate'] = {
     begin() {},
     watch(_peer, connection) {
-      tell = connection.tell;
+      sendHandshake = connection.tell;
       return { isOpen: true, greeting: () => 'hello', hear() {}, close() {} };
     },
   };
-  const addresses = { ...(await freeAddresses('a')), b: addressOf(await listening(old)) };
+  const addresses = { ...(await freeAddresses('a')), b: addressOf(await listenLocally(old)) };
   const a = await open(t, 'a', addresses, { gate });
   await until('a is connected', () => a.events.includes('connected b'));
-  tell('news');
+  sendHandshake('news');
   a.links.send('b', Buffer.from('long'), 'bulk');
   a.send('b', 'short');
   await sleep(6000);

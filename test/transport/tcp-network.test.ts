@@ -8,11 +8,11 @@ import { frame, frameHeader } from '../../src/transport/tcp/frames.ts';
 import { helloBody, parseAddress } from '../../src/transport/tcp/hello.ts';
 import { maxUnidentifiedConnections } from '../../src/transport/tcp/options.ts';
 import { TcpNetwork } from '../../src/transport/tcp-network.ts';
-import { foreign, own } from './certificates.ts';
+import { trusted, untrusted } from './certificates.ts';
 import {
   addressOf,
   freeAddresses,
-  listening,
+  listenLocally,
   openTestNode,
   RawClient,
   sleep,
@@ -30,33 +30,33 @@ async function open(
   addresses: Addresses,
   options: TestNodeOptions = {},
 ): Promise<TestNode> {
-  const station = await openTestNode(id, addresses, options);
-  t.after(() => station.links.close());
-  return station;
+  const node = await openTestNode(id, addresses, options);
+  t.after(() => node.links.close());
+  return node;
 }
 
 async function pair(t: TestContext): Promise<{ a: TestNode; b: TestNode; addresses: Addresses }> {
   const addresses = await freeAddresses('a', 'b');
   const [a, b] = await Promise.all([open(t, 'a', addresses), open(t, 'b', addresses)]);
   await until('both are connected', () =>
-    [a, b].every(({ events: told }) => told.some((line) => line.startsWith('connected'))),
+    [a, b].every(({ events }) => events.some((line) => line.startsWith('connected'))),
   );
   return { a, b, addresses };
 }
 
 test('messages delivered by TcpNetwork stay valid after the receive callback returns', async (t) => {
   const addresses = await freeAddresses('a', 'b');
-  const kept: Uint8Array[] = [];
-  await open(t, 'b', addresses, { receive: (_, message) => kept.push(message) });
+  const retained: Uint8Array[] = [];
+  await open(t, 'b', addresses, { receive: (_, message) => retained.push(message) });
   const a = await open(t, 'a', addresses);
   await until('a is connected', () => a.events.includes('connected b'));
   const texts = ['one', 'two', 'three'];
   for (const [at, text] of texts.entries()) {
     a.send('b', text);
-    await until(`message "${text}" has arrived`, () => kept.length > at);
+    await until(`message "${text}" has arrived`, () => retained.length > at);
   }
   assert.deepEqual(
-    kept.map((bytes) => Buffer.from(bytes).toString()),
+    retained.map((bytes) => Buffer.from(bytes).toString()),
     texts,
   );
 });
@@ -122,10 +122,10 @@ test('TcpNetwork never duplicates or reorders messages, however often the connec
   let sent = 0;
   for (let round = 0; round < 5; round++) {
     for (let count = 0; count < 100; count++) a.send('b', `${sent++}`);
-    const thief = new RawClient(addresses['b'] ?? '');
-    thief.hello({ from: 'a', to: 'b', life: `thief ${round}` });
-    await until('the impostor is accepted', () => thief.frames.length > 0);
-    thief.socket.destroy();
+    const impostor = new RawClient(addresses['b'] ?? '');
+    impostor.hello({ from: 'a', to: 'b', life: `thief ${round}` });
+    await until('the impostor is accepted', () => impostor.frames.length > 0);
+    impostor.socket.destroy();
     await until('b has received a message', () => b.received.length > 0);
   }
   const numbers = b.received.map((line) => Number(line.slice(3)));
@@ -179,14 +179,14 @@ for (const [rule, hello, reason] of invalidHellos) {
   test(`TcpNetwork rejects a hello frame with ${rule}, and sends the reason`, async (t) => {
     const addresses = await freeAddresses('a', 'b');
     const a = await open(t, 'a', addresses);
-    const stranger = new RawClient(addresses['a'] ?? '');
-    stranger.hello(hello);
-    await until('the connection is closed', () => stranger.isClosed);
-    assert.match(stranger.refusal ?? '', reason);
+    const client = new RawClient(addresses['a'] ?? '');
+    client.hello(hello);
+    await until('the connection is closed', () => client.isClosed);
+    assert.match(client.refusal ?? '', reason);
     const where = /\(a caller from 127\.0\.0\.1 port [0-9]+\)$/;
-    const told = a.events.filter((line) => line.startsWith('turned away'));
-    assert.ok(told.some((line) => reason.test(line) && where.test(line)));
-    assert.doesNotMatch(stranger.refusal ?? '', where);
+    const events = a.events.filter((line) => line.startsWith('turned away'));
+    assert.ok(events.some((line) => reason.test(line) && where.test(line)));
+    assert.doesNotMatch(client.refusal ?? '', where);
   });
 }
 
@@ -195,7 +195,7 @@ test('TcpNetwork delivers no messages between nodes of different clusters', asyn
   const a = await open(t, 'a', addresses);
   const b = await open(t, 'b', addresses, { cluster: 'other' });
   await until('both nodes are rejected', () =>
-    [a, b].every(({ events: told }) => told.some((line) => line.startsWith('refused by'))),
+    [a, b].every(({ events }) => events.some((line) => line.startsWith('refused by'))),
   );
   a.send('b', 'hello');
   b.send('a', 'hello');
@@ -218,12 +218,12 @@ for (const [rule, bytes, reason] of malformed) {
     const addresses = await freeAddresses('a', 'b', 'c');
     const a = await open(t, 'a', addresses);
     const c = await open(t, 'c', addresses);
-    const stranger = new RawClient(addresses['a'] ?? '');
-    stranger.hello();
-    await until('the hello is accepted', () => stranger.frames.length > 0);
-    stranger.socket.write(bytes);
-    await until('the connection is closed', () => stranger.isClosed);
-    assert.match(stranger.refusal ?? '', reason);
+    const client = new RawClient(addresses['a'] ?? '');
+    client.hello();
+    await until('the hello is accepted', () => client.frames.length > 0);
+    client.socket.write(bytes);
+    await until('the connection is closed', () => client.isClosed);
+    assert.match(client.refusal ?? '', reason);
     assert.ok(a.events.some((line) => line.startsWith('turned away b') && reason.test(line)));
     await until('c is connected', () => c.events.includes('connected a'));
     c.send('a', 'still here');
@@ -233,16 +233,16 @@ for (const [rule, bytes, reason] of malformed) {
 
 test('the admit option accepts or rejects peers based on their metadata', async (t) => {
   const addresses = await freeAddresses('a', 'b');
-  const met: (string | null)[] = [];
+  const seenMetadata: (string | null)[] = [];
   const admit = (peer: string, about: string | null): void => {
-    met.push(about);
-    if (met.length < 2) throw new Error(`${peer} is too old`);
+    seenMetadata.push(about);
+    if (seenMetadata.length < 2) throw new Error(`${peer} is too old`);
   };
   const a = await open(t, 'a', addresses, { admit });
   const b = await open(t, 'b', addresses, { about: 'version 1' });
   await until('b is admitted', () => b.events.includes('connected a'));
   assert.ok(b.events.includes('refused by a: b is too old'));
-  assert.deepEqual(met, ['version 1', 'version 1']);
+  assert.deepEqual(seenMetadata, ['version 1', 'version 1']);
   await until('a is connected', () => a.events.includes('connected b'));
 });
 
@@ -252,11 +252,11 @@ test('a member discovery request that cannot be answered is rejected with the ca
     throw new Error('a does not know yet');
   };
   await open(t, 'a', addresses, { introduction });
-  const stranger = new RawClient(addresses['a'] ?? '');
+  const client = new RawClient(addresses['a'] ?? '');
   const names = { cluster: 'test', from: '', to: '', life: '', isDurable: true };
-  stranger.socket.write(frame('question', helloBody(names)));
-  await until('the connection is closed', () => stranger.isClosed);
-  assert.equal(stranger.refusal, 'a does not know yet');
+  client.socket.write(frame('question', helloBody(names)));
+  await until('the connection is closed', () => client.isClosed);
+  assert.equal(client.refusal, 'a does not know yet');
 });
 
 test('TcpNetwork rejects messages before the hello frame, and oversized hello frames', async (t) => {
@@ -302,27 +302,27 @@ test('connections beyond maxConnections are closed, and a limit below 2 is rejec
 async function unresponsiveNode(
   t: TestContext,
   port = 0,
-): Promise<{ address: string; calls: Socket[] }> {
-  const calls: Socket[] = [];
+): Promise<{ address: string; sockets: Socket[] }> {
+  const sockets: Socket[] = [];
   const server = createServer((socket) => {
-    calls.push(socket);
+    sockets.push(socket);
     socket.on('error', () => {});
     socket.once('data', () => {
       socket.pause();
       socket.write(frame('welcome'));
     });
   });
-  await listening(server, port);
+  await listenLocally(server, port);
   t.after(() => {
-    for (const socket of calls) socket.destroy();
+    for (const socket of sockets) socket.destroy();
     server.close();
   });
-  return { address: addressOf(server), calls };
+  return { address: addressOf(server), sockets };
 }
 
 test('messages to a slow peer are dropped instead of being buffered without limit', async (t) => {
-  const deaf = await unresponsiveNode(t);
-  const addresses = { ...(await freeAddresses('a')), b: deaf.address };
+  const unresponsive = await unresponsiveNode(t);
+  const addresses = { ...(await freeAddresses('a')), b: unresponsive.address };
   const limits = { maxMessageBytes: 100_000, maxWaitingBytes: 1_000_000 };
   const a = await open(t, 'a', addresses, limits);
   await until('a is connected', () => a.events.includes('connected b'));
@@ -353,14 +353,14 @@ test('a message larger than maxMessageBytes is dropped by the sender', async (t)
 });
 
 test('a connection to an unresponsive peer is closed and redialed', async (t) => {
-  const deaf = await unresponsiveNode(t);
-  const addresses = { ...(await freeAddresses('a')), b: deaf.address };
+  const unresponsive = await unresponsiveNode(t);
+  const addresses = { ...(await freeAddresses('a')), b: unresponsive.address };
   const a = await open(t, 'a', addresses);
   await until('a is connected', () => a.events.includes('connected b'));
   await until('the connection times out', () =>
     a.events.some((line) => /disconnected b: no answer for [0-9]+ ms/.test(line)),
   );
-  await until('a redials', () => deaf.calls.length > 1);
+  await until('a redials', () => unresponsive.sockets.length > 1);
 });
 
 test('an idle peer connection stays open', async (t) => {
@@ -374,14 +374,14 @@ test('an idle peer connection stays open', async (t) => {
 
 test('a peer added with addNode is dialed, and its connections are accepted', async (t) => {
   const all = await freeAddresses('a', 'b', 'c');
-  const { a: atA = '', b: atB = '', c: atC = '' } = all;
-  const a = await open(t, 'a', { a: atA, b: atB });
+  const { a: addressA = '', b: addressB = '', c: addressC = '' } = all;
+  const a = await open(t, 'a', { a: addressA, b: addressB });
   const c = await open(t, 'c', all);
   await until('c is rejected as unknown', () =>
     c.events.some((line) => /c is no peer of a/.test(line)),
   );
-  a.network.addNode('c', atC);
-  a.network.addNode('c', atC);
+  a.network.addNode('c', addressC);
+  a.network.addNode('c', addressC);
   assert.deepEqual(
     a.events.filter((line) => line.startsWith('added')),
     ['added c'],
@@ -389,7 +389,7 @@ test('a peer added with addNode is dialed, and its connections are accepted', as
   await until('both are connected', () =>
     [a.events.includes('connected c'), c.events.includes('connected a')].every(Boolean),
   );
-  assert.throws(() => a.network.addNode('c', atB), /c already has the address .*; to move it/);
+  assert.throws(() => a.network.addNode('c', addressB), /c already has the address .*; to move it/);
 });
 
 test('TcpNetwork reports an address that is in use, missing or malformed', async (t) => {
@@ -429,10 +429,10 @@ test('closing TcpNetwork leaves no open handles, even while peers are down', asy
 
 test('with TLS, only peers with a certificate from the configured CA are accepted', async (t) => {
   const addresses = await freeAddresses('a', 'b', 'c', 'd');
-  const tls = { ...own, ca: own.cert };
+  const tls = { ...trusted, ca: trusted.cert };
   const a = await open(t, 'a', addresses, { tls });
   const b = await open(t, 'b', addresses, { tls });
-  const c = await open(t, 'c', addresses, { tls: { ...foreign, ca: own.cert } });
+  const c = await open(t, 'c', addresses, { tls: { ...untrusted, ca: trusted.cert } });
   const d = await open(t, 'd', addresses);
   await until('a and b are connected', () =>
     [a.events.includes('connected b'), b.events.includes('connected a')].every(Boolean),
@@ -440,15 +440,15 @@ test('with TLS, only peers with a certificate from the configured CA are accepte
   a.send('b', 'in private');
   await until('the message has arrived', () => b.received.length === 1);
   await until('c and d fail to connect', () =>
-    [c, d].every(({ events: told }) => told.some((line) => line.startsWith('disconnected a'))),
+    [c, d].every(({ events }) => events.some((line) => line.startsWith('disconnected a'))),
   );
-  assert.ok([c, d].every(({ events: told }) => !told.includes('connected a')));
+  assert.ok([c, d].every(({ events }) => !events.includes('connected a')));
   assert.ok(!a.events.some((line) => /connected [cd]$/.test(line)));
 });
 
 test('checkCaller receives the client certificate, and its rejection reason is sent to the client', async (t) => {
   const addresses = await freeAddresses('a', 'b');
-  const tls = { ...own, ca: own.cert };
+  const tls = { ...trusted, ca: trusted.cert };
   const checkCaller = async ({ subject }: PeerCertificate) => `is for ${subject.CN}`;
   await open(t, 'a', addresses, { tls: { ...tls, checkCaller } });
   const b = await open(t, 'b', addresses, { tls });

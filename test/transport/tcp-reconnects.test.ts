@@ -14,10 +14,10 @@ import {
   until,
 } from './tcp-helpers.ts';
 
-async function open(t: TestContext, ...given: Parameters<typeof openTestNode>): Promise<TestNode> {
-  const station = await openTestNode(...given);
-  t.after(() => station.links.close());
-  return station;
+async function open(t: TestContext, ...args: Parameters<typeof openTestNode>): Promise<TestNode> {
+  const node = await openTestNode(...args);
+  t.after(() => node.links.close());
+  return node;
 }
 
 test('TcpNetwork rejects an in-memory node that restarts under the same name', async (t) => {
@@ -38,10 +38,10 @@ test('an in-memory node may reconnect after a broken connection if it has not re
   const addresses = await freeAddresses('a', 'b');
   const a = await open(t, 'a', addresses);
   for (const round of [1, 2]) {
-    const caller = new RawClient(addresses['a'] ?? '');
-    t.after(() => caller.socket.destroy());
-    caller.hello({ isDurable: false, life: 'one' });
-    await until(`connection ${round} is accepted`, () => caller.frames[0]?.kind === 'welcome');
+    const client = new RawClient(addresses['a'] ?? '');
+    t.after(() => client.socket.destroy());
+    client.hello({ isDurable: false, life: 'one' });
+    await until(`connection ${round} is accepted`, () => client.frames[0]?.kind === 'welcome');
   }
   assert.ok(!a.events.some((line) => line.startsWith('turned away')));
 });
@@ -49,44 +49,47 @@ test('an in-memory node may reconnect after a broken connection if it has not re
 test('an earlier incarnation of a peer cannot displace a later one, even after several restarts', async (t) => {
   const addresses = await freeAddresses('a', 'b');
   await open(t, 'a', addresses);
-  for (const life of ['first', 'second', 'third']) {
-    const caller = new RawClient(addresses['a'] ?? '');
-    t.after(() => caller.socket.destroy());
-    caller.hello({ life });
-    await until(`the ${life} incarnation is accepted`, () => caller.frames[0]?.kind === 'welcome');
+  for (const incarnation of ['first', 'second', 'third']) {
+    const client = new RawClient(addresses['a'] ?? '');
+    t.after(() => client.socket.destroy());
+    client.hello({ life: incarnation });
+    await until(
+      `the ${incarnation} incarnation is accepted`,
+      () => client.frames[0]?.kind === 'welcome',
+    );
   }
-  for (const life of ['first', 'second']) {
-    const caller = new RawClient(addresses['a'] ?? '');
-    t.after(() => caller.socket.destroy());
-    caller.hello({ life });
-    await until(`the ${life} incarnation is rejected`, () => caller.refusal !== null);
+  for (const incarnation of ['first', 'second']) {
+    const client = new RawClient(addresses['a'] ?? '');
+    t.after(() => client.socket.destroy());
+    client.hello({ life: incarnation });
+    await until(`the ${incarnation} incarnation is rejected`, () => client.refusal !== null);
   }
 });
 
 test('a displaced peer process can reconnect once the process that replaced it has gone', async (t) => {
   const addresses = await freeAddresses('a', 'b');
   await open(t, 'a', addresses);
-  const call = async (life: string): Promise<RawClient> => {
-    const caller = new RawClient(addresses['a'] ?? '');
-    t.after(() => caller.socket.destroy());
-    caller.hello({ life });
-    await until(`the ${life} has received a response`, () => caller.frames.length > 0);
-    return caller;
+  const connectAs = async (incarnation: string): Promise<RawClient> => {
+    const client = new RawClient(addresses['a'] ?? '');
+    t.after(() => client.socket.destroy());
+    client.hello({ life: incarnation });
+    await until(`the ${incarnation} has received a response`, () => client.frames.length > 0);
+    return client;
   };
-  await call('member');
-  const clone = await call('clone');
+  await connectAs('member');
+  const clone = await connectAs('clone');
   clone.socket.end();
   await until('the clone has disconnected', () => clone.isClosed);
-  assert.equal((await call('member')).refusal, null);
+  assert.equal((await connectAs('member')).refusal, null);
 });
 
 test('names claimed by an unknown peer are truncated and reported on a single line', async (t) => {
   const addresses = await freeAddresses('a', 'b');
   const a = await open(t, 'a', addresses);
   for (const field of ['cluster', 'to', 'from', 'version']) {
-    const stranger = new RawClient(addresses['a'] ?? '');
-    stranger.hello({ [field]: `x\n${'y'.repeat(50_000)}` });
-    await until(`the hello with a bad "${field}" is rejected`, () => stranger.isClosed);
+    const client = new RawClient(addresses['a'] ?? '');
+    client.hello({ [field]: `x\n${'y'.repeat(50_000)}` });
+    await until(`the hello with a bad "${field}" is rejected`, () => client.isClosed);
   }
   const lines = a.events.filter((line) => line.startsWith('turned away'));
   assert.equal(lines.length, 4);
@@ -94,22 +97,22 @@ test('names claimed by an unknown peer are truncated and reported on a single li
 });
 
 test('a node does not dial itself when its own address is added', async (t) => {
-  const { a: atA = '', b: atB = '' } = await freeAddresses('a', 'b');
-  const a = await open(t, 'a', { b: atB }, { listen: atA });
-  a.network.addNode('a', atA);
+  const { a: addressA = '', b: addressB = '' } = await freeAddresses('a', 'b');
+  const a = await open(t, 'a', { b: addressB }, { listen: addressA });
+  a.network.addNode('a', addressA);
   assert.deepEqual(a.links.peers, ['b']);
   assert.ok(!a.events.includes('added a'));
 });
 
 test('a node listens at all of its addresses', async (t) => {
-  const { a: atA = '', also = '', b: atB = '' } = await freeAddresses('a', 'also', 'b');
-  const a = await open(t, 'a', { a: atA, b: atB }, { listen: `${atA},${also}` });
-  const b = await open(t, 'b', { a: also, b: atB });
+  const { a: addressA = '', also = '', b: addressB = '' } = await freeAddresses('a', 'also', 'b');
+  const a = await open(t, 'a', { a: addressA, b: addressB }, { listen: `${addressA},${also}` });
+  const b = await open(t, 'b', { a: also, b: addressB });
   await until('b is connected to the second address', () => b.events.includes('connected a'));
   b.send('a', 'hello');
   await until('the message has arrived', () => a.received.includes('b: hello'));
   await assert.rejects(
-    openTestNode('c', { c: atA }, { listen: `127.0.0.1:0,${also}` }),
+    openTestNode('c', { c: addressA }, { listen: `127.0.0.1:0,${also}` }),
     /cannot listen at .*EADDRINUSE/,
   );
 });
@@ -130,7 +133,7 @@ test('a process that was suspended does not treat its peers as timed out', async
   await until('both are connected', () =>
     [a.events.includes('connected b'), b.events.includes('connected a')].every(Boolean),
   );
-  for (const { events: told } of [a, b]) told.length = 0;
+  for (const { events } of [a, b]) events.length = 0;
   // Overdue timers fire once, before any received data is read.
   pauseMs = 60_000;
   await sleep(3000);
@@ -160,7 +163,7 @@ test('a closed peer connection is reported as possible message loss, even if not
 test('a link that has reconnected many times is not closed as unresponsive', async (t) => {
   const addresses = await freeAddresses('a', 'b');
   const a = await open(t, 'a', addresses);
-  for (let life = 0; life < 8; life++) {
+  for (let incarnation = 0; incarnation < 8; incarnation++) {
     a.events.length = 0;
     const b = await openTestNode('b', addresses);
     await until('a is connected', () => a.events.includes('connected b'));
@@ -193,9 +196,9 @@ test('message loss is reported once, and not each time the send buffer drains', 
 });
 
 async function sendBeforeConnect(opening: Promise<TestNode>): Promise<TestNode> {
-  const station = await opening;
-  for (const peer of station.links.peers) station.send(peer, 'too early');
-  return station;
+  const node = await opening;
+  for (const peer of node.links.peers) node.send(peer, 'too early');
+  return node;
 }
 
 test('the reconnect backoff is reset after a successful connection', async (t) => {
@@ -222,12 +225,12 @@ test('reconnecting peers do not use up the limit on unidentified connections', a
   const addresses = await freeAddresses('a', 'b', 'c');
   const a = await open(t, 'a', addresses);
   for (let count = 0; count < 2 * maxUnidentifiedConnections; count++) {
-    const caller = new RawClient(addresses['a'] ?? '');
-    t.after(() => caller.socket.destroy());
-    caller.hello({ life: 'one' });
+    const client = new RawClient(addresses['a'] ?? '');
+    t.after(() => client.socket.destroy());
+    client.hello({ life: 'one' });
     await until(
       'the hello is handled',
-      () => caller.frames[0]?.kind === 'welcome' || caller.isClosed,
+      () => client.frames[0]?.kind === 'welcome' || client.isClosed,
     );
   }
   assert.deepEqual(
@@ -239,16 +242,16 @@ test('reconnecting peers do not use up the limit on unidentified connections', a
 test('an inbound connection is closed when its peer goes silent', async (t) => {
   const addresses = await freeAddresses('a', 'b');
   await open(t, 'a', addresses);
-  const caller = new RawClient(addresses['a'] ?? '');
-  caller.hello();
-  await until('the hello is accepted', () => caller.frames[0]?.kind === 'welcome');
-  await until('the connection is closed', () => caller.isClosed);
+  const client = new RawClient(addresses['a'] ?? '');
+  client.hello();
+  await until('the hello is accepted', () => client.frames[0]?.kind === 'welcome');
+  await until('the connection is closed', () => client.isClosed);
 });
 
 test('a closed node does not dial peers that are added later', async () => {
-  const { a: atA = '', c: atC = '' } = await freeAddresses('a', 'c');
-  const a = await openTestNode('a', { a: atA });
+  const { a: addressA = '', c: addressC = '' } = await freeAddresses('a', 'c');
+  const a = await openTestNode('a', { a: addressA });
   await a.links.close();
-  a.network.addNode('c', atC);
+  a.network.addNode('c', addressC);
   assert.deepEqual([a.events, a.links.peers], [[], []]);
 });

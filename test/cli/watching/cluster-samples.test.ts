@@ -30,7 +30,7 @@ function collector(port: number | null, folder: string | null = null): ClusterSa
   });
 }
 
-async function listening(t: TestContext, listener: RequestListener): Promise<number> {
+async function startServer(t: TestContext, listener: RequestListener): Promise<number> {
   const server = createServer(listener).listen(0, '127.0.0.1');
   t.after(() => server.close().closeAllConnections());
   await once(server, 'listening');
@@ -38,32 +38,32 @@ async function listening(t: TestContext, listener: RequestListener): Promise<num
 }
 
 /** Returns the reported reachability of peer n1. Retries if a slow host makes the peer appear paused. */
-async function reachOfPeer(port: number | null): Promise<Reachability | undefined> {
+async function peerReachability(port: number | null): Promise<Reachability | undefined> {
   const [first = ''] = (await collector(port).allSamples(new URLSearchParams(), 0)).split('\n');
   const reach = (JSON.parse(first) as ClusterResponseHeader).members[1]?.reach;
-  return reach === 'paused' ? reachOfPeer(port) : reach;
+  return reach === 'paused' ? peerReachability(port) : reach;
 }
 
 test('a node rejects a request for metric samples that is meant for another node or test run', () => {
-  const answers = ['', 'node=n0&run=a', 'node=n1', 'run=b'].map((query) =>
+  const responses = ['', 'node=n0&run=a', 'node=n1', 'run=b'].map((query) =>
     collector(null).localSamples(new URLSearchParams(query)),
   );
-  assert.deepEqual(answers, ['own\n', 'own\n', null, null]);
+  assert.deepEqual(responses, ['own\n', 'own\n', null, null]);
 });
 
 test('the cluster page shows a closed peer port as down, and a foreign listener as unreachable', async (t) => {
-  const stranger = await listening(t, (_, response) => response.end('hello'));
-  const endless = await listening(t, (_, response) => {
+  const foreignPort = await startServer(t, (_, response) => response.end('hello'));
+  const endlessPort = await startServer(t, (_, response) => {
     response.writeHead(200, { 'Content-Type': samplesContentType }).write('x'.repeat(3e6));
   });
-  assert.equal(await reachOfPeer(await freePort()), 'down');
-  for (const port of [null, stranger, endless])
-    assert.equal(await reachOfPeer(port), 'unreachable');
+  assert.equal(await peerReachability(await freePort()), 'down');
+  for (const port of [null, foreignPort, endlessPort])
+    assert.equal(await peerReachability(port), 'unreachable');
 });
 
 test('an unresponsive peer gets only one request for metric samples at a time', async (t) => {
   let requests = 0;
-  const samples = collector(await listening(t, () => requests++));
+  const samples = collector(await startServer(t, () => requests++));
   for (let count = 0; count < 3; count++) {
     assert.match(await samples.allSamples(new URLSearchParams(), 0), /"reach":"paused"/);
   }

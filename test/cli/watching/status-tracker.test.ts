@@ -31,23 +31,23 @@ const follower = {
 
 /** Creates a tracker for a node in this state, and the observer that feeds it. */
 function createTracker(state: Partial<{ [K in keyof RaftStatus]: unknown }> = {}): {
-  readonly watch: StatusTracker;
+  readonly tracker: StatusTracker;
   readonly observer: WorkloadObserver;
 } {
-  const watch = new StatusTracker();
-  const observer = watch.wrapObserver({});
+  const tracker = new StatusTracker();
+  const observer = tracker.wrapObserver({});
   const status = { ...follower, ...state };
   const loaded: unknown[] = [{ role: { kind: 'follower' }, currentTerm: 2 }];
   observer.onLoaded?.(...(loaded as Parameters<NonNullable<WorkloadObserver['onLoaded']>>));
   const replica = { status: () => status, explain: () => 'one\n  two' };
-  const given: unknown[] = [replica, null, null];
-  observer.onStart?.(...(given as Parameters<NonNullable<WorkloadObserver['onStart']>>));
-  return { watch, observer };
+  const startArgs: unknown[] = [replica, null, null];
+  observer.onStart?.(...(startArgs as Parameters<NonNullable<WorkloadObserver['onStart']>>));
+  return { tracker, observer };
 }
 
 test('the status of a halted node includes the reason', () => {
-  const { watch } = createTracker({ haltReason: 'EIO: i/o error, fsync' });
-  assert.equal(watch.status(['n0', 'n1'], () => null).haltReason, 'EIO: i/o error, fsync');
+  const { tracker } = createTracker({ haltReason: 'EIO: i/o error, fsync' });
+  assert.equal(tracker.status(['n0', 'n1'], () => null).haltReason, 'EIO: i/o error, fsync');
 });
 
 test('reading the status fails before the replica has started', () => {
@@ -55,9 +55,9 @@ test('reading the status fails before the replica has started', () => {
 });
 
 test('the status lists current and initial members with their ports', () => {
-  const { watch } = createTracker();
+  const { tracker } = createTracker();
   const ports = new Map(Object.entries({ n0: 65_533, n1: 12_345, n2: 65_535 }));
-  const { members } = watch.status(['n0', 'n1', 'n2', 'n3'], (node) => ports.get(node) ?? null);
+  const { members } = tracker.status(['n0', 'n1', 'n2', 'n3'], (node) => ports.get(node) ?? null);
   assert.deepEqual(members, [
     { node: 'n0', part: 'voter', port: 65_533 },
     { node: 'n1', part: 'voter', port: 12_345 },
@@ -68,20 +68,20 @@ test('the status lists current and initial members with their ports', () => {
 });
 
 test('the status keeps a bounded history of role changes since startup', () => {
-  const { watch, observer } = createTracker();
+  const { tracker, observer } = createTracker();
   const change = (term: number) =>
     ({ role: 'candidate', term, leader: null, reason: 'preVoteWon' }) as unknown as RoleChange;
   observer.onRoleChange?.(change(3));
-  const begun = watch.status(['n1'], () => null);
+  const initialStatus = tracker.status(['n1'], () => null);
   assert.deepEqual(
-    begun.roleChanges.map(({ reason, term }) => [reason, term]),
+    initialStatus.roleChanges.map(({ reason, term }) => [reason, term]),
     [
       ['started', 2],
       ['preVoteWon', 3],
     ],
   );
   for (let term = 4; term < 1000; term++) observer.onRoleChange?.(change(term));
-  const { roleChanges, roleChangesForgotten } = watch.status(['n1'], () => null);
+  const { roleChanges, roleChangesForgotten } = tracker.status(['n1'], () => null);
   assert.equal(roleChanges.length, 256);
   assert.equal(roleChanges.at(-1)?.term, 999);
   assert.equal(roleChangesForgotten + roleChanges.length, 998);

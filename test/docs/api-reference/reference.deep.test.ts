@@ -12,17 +12,17 @@ import { repositoryFile } from '../../support/process.ts';
 
 const tools = repositoryFile('test/docs/api-reference');
 const pages = repositoryFile('docs/api');
-const isWritten = existsSync(join(tools, 'node_modules/typedoc')) && existsSync(pages);
-const options = { skip: isWritten ? false : '`make api` has not been run' };
+const isGenerated = existsSync(join(tools, 'node_modules/typedoc')) && existsSync(pages);
+const options = { skip: isGenerated ? false : '`make api` has not been run' };
 
 test('every export is documented, and the types in its signature are exported too', options, () => {
-  const ended = spawnSync(process.execPath, [join(tools, 'surface.mjs')], {
+  const result = spawnSync(process.execPath, [join(tools, 'surface.mjs')], {
     cwd: tools,
     encoding: 'utf8',
     maxBuffer: 64 * 1024 * 1024,
   });
-  assert.equal(ended.status, 0, ended.stdout + ended.stderr);
-  const { findings }: { readonly findings: readonly string[] } = JSON.parse(ended.stdout);
+  assert.equal(result.status, 0, result.stdout + result.stderr);
+  const { findings }: { readonly findings: readonly string[] } = JSON.parse(result.stdout);
   assert.deepEqual(findings, [], findings.join('\n'));
 });
 

@@ -76,14 +76,14 @@ test('three processes of node.ts from docs/library accept votes on any node and 
   const data = mkdtempSync(join(tmpdir(), 'raftwright-page-'));
   const program = join(directory, 'node.js');
   // The program keeps its data below the working directory.
-  const begin = (id: string): Child =>
+  const startNode = (id: string): Child =>
     new Child('/bin/sh', ['-c', `cd ${data} && exec ${process.execPath} ${program} ${id}`]);
-  const nodes = new Map(['a', 'b', 'c'].map((id) => [id, begin(id)]));
+  const nodes = new Map(['a', 'b', 'c'].map((id) => [id, startNode(id)]));
   t.after(() => {
     for (const node of nodes.values()) node.process.kill('SIGKILL');
     rmSync(data, { recursive: true, force: true });
   });
-  const say = async (id: string, name: string): Promise<string> => {
+  const vote = async (id: string, name: string): Promise<string> => {
     const node = nodes.get(id);
     await node?.until(({ lines }) => lines.includes(`${id} is ready`));
     const before = node?.lines.length ?? 0;
@@ -92,29 +92,29 @@ test('three processes of node.ts from docs/library accept votes on any node and 
     return node?.lines[before] ?? '';
   };
   const count = async (name: string): Promise<string[]> => {
-    const said = [await say('a', name), await say('b', name)];
+    const replies = [await vote('a', name), await vote('b', name)];
     nodes.get('c')?.process.kill('SIGKILL');
     await nodes.get('c')?.ended;
-    said.push(await say('a', name));
-    nodes.set('c', begin('c'));
-    said.push(await say('c', name));
-    return said;
+    replies.push(await vote('a', name));
+    nodes.set('c', startNode('c'));
+    replies.push(await vote('c', name));
+    return replies;
   };
   let name = 'anna';
-  let said = await count(name);
+  let replies = await count(name);
   // On a busy host a vote may time out, leaving its count unknown. In that case, retry with a new name.
-  while (!said.every((line) => line.startsWith(`${name}: `))) {
+  while (!replies.every((line) => line.startsWith(`${name}: `))) {
     name += 'a';
-    said = await count(name);
+    replies = await count(name);
   }
   assert.deepEqual(
-    said,
+    replies,
     [1, 2, 3, 4].map((number) => `${name}: ${number}`),
   );
   for (const node of nodes.values()) node.process.stdin.end();
-  const endings = await Promise.all([...nodes.values()].map((node) => node.ended));
+  const exits = await Promise.all([...nodes.values()].map((node) => node.ended));
   assert.deepEqual(
-    endings.map(({ status, stderr }) => [status, stderr]),
+    exits.map(({ status, stderr }) => [status, stderr]),
     [
       [0, ''],
       [0, ''],

@@ -5,21 +5,21 @@ import { mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { type Ended, hangMs, repositoryFile, run } from '../../support/process.ts';
+import { hangMs, type ProcessResult, repositoryFile, run } from '../../support/process.ts';
 import { deepUnless } from '../../support/tiers.ts';
 import { documentedRunsIn } from './documented-runs.ts';
 
-const shown = documentedRunsIn('examples/README.md');
+const documentedRuns = documentedRunsIn('examples/README.md');
 
 const examples = readdirSync(repositoryFile('examples'))
   .filter((name) => name.endsWith('.ts'))
   .map((name) => name.slice(0, -'.ts'.length));
 
 test('examples/README.md lists exactly the existing examples', () => {
-  assert.deepEqual(shown.map(({ name }) => name).sort(), [...examples].sort());
+  assert.deepEqual(documentedRuns.map(({ name }) => name).sort(), [...examples].sort());
 });
 
-for (const { name, command, output } of shown) {
+for (const { name, command, output } of documentedRuns) {
   // The find-the-bug example searches until it finds its bug, so it runs only in `make deep`.
   const register = deepUnless(name !== 'find-the-bug');
   register(
@@ -34,15 +34,17 @@ for (const { name, command, output } of shown) {
         /^(bin|dist|examples)\//.test(word) ? repositoryFile(word) : word,
       );
       if (words[0] === 'node') words[0] = process.execPath;
-      const play = (...more: readonly string[]) =>
+      const runExample = (...more: readonly string[]) =>
         run('/bin/sh', ['-c', [...words, ...more].join(' ')]);
-      const playLonger = async (seconds: number): Promise<Ended> => {
-        const ended = await play('--store', store, '--time-limit', `${seconds}`);
+      const runWithTimeLimit = async (seconds: number): Promise<ProcessResult> => {
+        const ended = await runExample('--store', store, '--time-limit', `${seconds}`);
         // On a busy host, too few operations may complete for a verdict, or nodes may start too slowly.
         const isTooShort = ended.status === 2 || ended.stdout.includes('did not answer init');
-        return isTooShort && seconds < 100 ? playLonger(2 * seconds) : ended;
+        return isTooShort && seconds < 100 ? runWithTimeLimit(2 * seconds) : ended;
       };
-      const { status, stdout, stderr } = await (words[1] === 'test' ? playLonger(4) : play());
+      const { status, stdout, stderr } = await (words[1] === 'test'
+        ? runWithTimeLimit(4)
+        : runExample());
       assert.match(stdout, output, stderr);
       assert.equal(stderr.replace(/^\S+ n1: data in .*\n/, ''), '');
       assert.equal(status, 0);

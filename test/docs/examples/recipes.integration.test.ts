@@ -4,8 +4,8 @@ import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
 import { freePorts } from '../../../src/lab/run/harness/free-ports.ts';
 import { connect, type StoreClient } from '../../../src/store/client/index.ts';
-import { Relay } from '../../store/client/relays.ts';
-import { testWithEach } from '../../store/client/stores.ts';
+import { TcpProxy } from '../../store/client/relays.ts';
+import { testWithBothStores } from '../../store/client/stores.ts';
 import { Child, hangMs } from '../../support/process.ts';
 import { codeOf, compileAll } from './page-code.ts';
 
@@ -124,13 +124,13 @@ const recipes: Readonly<Record<string, Recipe>> = {
     t,
     endpoint,
   ) {
-    const relay = await Relay.start(Number(new URL(endpoint).port));
+    const relay = await TcpProxy.start(Number(new URL(endpoint).port));
     const [port] = await freePorts(1);
     const replica = start(t, 'readiness', relay.endpoint, `${port}`);
     const probe = async () => (await fetch(`http://127.0.0.1:${port}/ready`)).status;
     await replica.until(({ stdout }) => stdout.includes('leads'));
     while ((await probe()) !== 200);
-    relay.fallSilent();
+    relay.blackhole();
     assert.equal(await probe(), 503);
     replica.process.kill('SIGTERM');
     assert.equal((await replica.ended).status, 0, replica.stderr);
@@ -139,7 +139,7 @@ const recipes: Readonly<Record<string, Recipe>> = {
 
 test('every recipe in docs/store/recipes.md has a test', () => assert.deepEqual(others, []));
 
-testWithEach('the client recipes in docs/store/recipes.md work', async (startStore, t) => {
+testWithBothStores('the client recipes in docs/store/recipes.md work', async (startStore, t) => {
   const endpoint = await startStore();
   using client = connect({ endpoints: [endpoint], timeoutMs: hangMs });
   // The recipes mostly wait, so they run concurrently.

@@ -11,12 +11,12 @@ const lateStart = `if (process.argv[2] === 'b') await new Promise((go) => setTim
 test('the replicas example bills each period exactly once, even if a replica starts late', {
   timeout: hangMs,
 }, async () => {
-  const [shown] = documentedRunsIn('examples/replicas/README.md');
-  assert.ok(shown !== undefined);
-  const program = repositoryFile(shown.command[1] ?? '');
+  const [documented] = documentedRunsIn('examples/replicas/README.md');
+  assert.ok(documented !== undefined);
+  const program = repositoryFile(documented.command[1] ?? '');
   const { status, stdout, stderr } = await run(process.execPath, [program], {
     NODE_OPTIONS: `--import="data:text/javascript,${lateStart}"`,
   });
-  assert.match(stdout, shown.output, stderr);
+  assert.match(stdout, documented.output, stderr);
   assert.deepEqual([status, stderr], [0, '']);
 });

@@ -8,15 +8,15 @@ import { Members } from '../../store/server/members.ts';
 import { repositoryFile, run } from '../../support/process.ts';
 import { documentedRunsIn } from './documented-runs.ts';
 
-const shown = documentedRunsIn('examples/store/README.md');
+const documentedRuns = documentedRunsIn('examples/store/README.md');
 
 test('examples/store/README.md lists exactly the existing programs', () => {
   const files = readdirSync(repositoryFile('examples/store')).filter((name) => /\.ts$/.test(name));
-  assert.deepEqual(shown.map(({ name }) => `${name}.ts`).sort(), files.sort());
+  assert.deepEqual(documentedRuns.map(({ name }) => `${name}.ts`).sort(), files.sort());
 });
 
 async function runAll(endpoint: string): Promise<void> {
-  for (const { name, command, output } of shown) {
+  for (const { name, command, output } of documentedRuns) {
     const program = repositoryFile(command[1] ?? '');
     const { status, stdout, stderr } = await run(process.execPath, [program, endpoint]);
     assert.match(stdout, output, `${name}: ${stderr}`);

@@ -7,7 +7,7 @@
  *     ```
  */
 
-import type { Part } from './part.ts';
+import type { Excerpt } from './part.ts';
 import type { Bug } from './scripts.ts';
 
 export interface Block {
@@ -19,7 +19,7 @@ export interface Block {
   readonly subject: string;
   readonly bug: Bug | null;
   /** The excerpt to show, or null for the whole output. */
-  readonly part: Part | null;
+  readonly part: Excerpt | null;
   /** The current contents of the fenced block. */
   readonly lines: readonly string[];
 }
@@ -43,13 +43,13 @@ const directivePattern =
 /**
  * The chapter with all its blocks regenerated.
  *
- * @param make generates the lines of a block; it is called for the blocks in order
+ * @param generate generates the lines of a block; it is called for the blocks in order
  * @throws GuideError naming file and line.
  */
 export async function regenerateBlocks(
   path: string,
   text: string,
-  make: (block: Block) => Promise<readonly string[]>,
+  generate: (block: Block) => Promise<readonly string[]>,
 ): Promise<string> {
   const lines: string[] = [];
   for (const piece of pieces(path, text)) {
@@ -59,7 +59,7 @@ export async function regenerateBlocks(
     }
     const { comment, fence, block } = piece;
     try {
-      lines.push(comment, fence, ...(await make(block)), '```');
+      lines.push(comment, fence, ...(await generate(block)), '```');
     } catch (error) {
       const reason = error instanceof Error ? error.message : String(error);
       throw new GuideError(`${path}:${block.line}: ${comment}\n  ${reason}`, { cause: error });
@@ -86,24 +86,24 @@ function pieces(path: string, text: string): readonly Piece[] {
       found.push({ kind: 'text', lines: [row] });
       continue;
     }
-    const place = `${path}:${at + 1}`;
+    const location = `${path}:${at + 1}`;
     const end = rows.indexOf('```', at + 2);
     const fence = rows[at + 1] ?? '';
     if (!/^```[a-z]+$/.test(fence) || end < 0) {
       throw new GuideError(
-        `${place}: the directive must be followed by a block of code with a language tag:\n${row}`,
+        `${location}: the directive must be followed by a block of code with a language tag:\n${row}`,
       );
     }
-    const block = { ...parseComment(place, row), line: at + 1, lines: rows.slice(at + 2, end) };
+    const block = { ...parseComment(location, row), line: at + 1, lines: rows.slice(at + 2, end) };
     found.push({ kind: 'block', comment: row, fence, block });
     at = end;
   }
   return found;
 }
 
-function parseComment(place: string, row: string): Omit<Block, 'line' | 'lines'> {
+function parseComment(location: string, row: string): Omit<Block, 'line' | 'lines'> {
   const [, kind, subject = '', exhibit, unjudged, from, to] = directivePattern.exec(row) ?? [];
-  if (kind === undefined) throw new GuideError(`${place}: invalid guide directive: ${row}`);
+  if (kind === undefined) throw new GuideError(`${location}: invalid guide directive: ${row}`);
   return {
     kind,
     subject,

@@ -4,7 +4,7 @@ import { seededBugs, wellKnownCount } from '../../search/museum/bugs/index.ts';
 import { detectors } from '../../search/museum/detectors/index.ts';
 import { isCaught, readRecord } from '../../search/museum/record.ts';
 
-const form = /^(\w+(?: or \w+)*), and (?:no other|not (\w+(?: or \w+)*))$/;
+const queryPattern = /^(\w+(?: or \w+)*), and (?:no other|not (\w+(?: or \w+)*))$/;
 
 /**
  * Returns each query line, followed by the numbers of the matching seeded bugs.
@@ -16,37 +16,39 @@ export function compare(lines: readonly string[]): readonly string[] {
   return lines
     .filter((line) => !line.startsWith(' '))
     .flatMap((line) => {
-      const isMeant = parse(line);
+      const matches = parse(line);
       const numbers = seededBugs
         .map(({ number }) => number)
-        .filter((number) => number <= wellKnownCount && isMeant(netsThatCaught(number)));
+        .filter((number) => number <= wellKnownCount && matches(detectorsThatCaught(number)));
       return [line, `  ${numbers.length === 0 ? 'none' : numbers.join(' ')}`];
     });
 }
 
 function parse(line: string): (caught: readonly string[]) => boolean {
-  const [, these, those] = form.exec(line) ?? [];
-  if (these === undefined) {
+  const [, includedNames, excludedNames] = queryPattern.exec(line) ?? [];
+  if (includedNames === undefined) {
     throw new Error(`"${line}" is neither "a or b, and no other" nor "a, and not b or c"`);
   }
-  const wanted = netsIn(these);
+  const included = detectorNamesIn(includedNames);
   const excluded =
-    those === undefined
-      ? detectors.map(({ name }) => name).filter((name) => !wanted.includes(name))
-      : netsIn(those);
+    excludedNames === undefined
+      ? detectors.map(({ name }) => name).filter((name) => !included.includes(name))
+      : detectorNamesIn(excludedNames);
   return (caught) =>
-    wanted.some((name) => caught.includes(name)) && !excluded.some((name) => caught.includes(name));
+    included.some((name) => caught.includes(name)) &&
+    !excluded.some((name) => caught.includes(name));
 }
 
-function netsIn(words: string): readonly string[] {
+function detectorNamesIn(words: string): readonly string[] {
   const names = words.split(' or ');
   for (const name of names) {
-    if (!detectors.some((net) => net.name === name)) throw new Error(`unknown detector "${name}"`);
+    if (!detectors.some((detector) => detector.name === name))
+      throw new Error(`unknown detector "${name}"`);
   }
   return names;
 }
 
-function netsThatCaught(number: number): readonly string[] {
+function detectorsThatCaught(number: number): readonly string[] {
   const findings = readRecord()[number] ?? {};
-  return Object.keys(findings).filter((net) => isCaught(findings[net]));
+  return Object.keys(findings).filter((detector) => isCaught(findings[detector]));
 }

@@ -9,43 +9,41 @@ import { repositoryFile } from '../../support/process.ts';
 
 export type Runner = new () => ScenarioRun;
 
-const made = new Map<number, Promise<Runner>>();
+const runnerCache = new Map<number, Promise<Runner>>();
 
 /**
  * Builds a scenario runner with a seeded bug.
  *
  * @throws Error if the bug is in a file that scenarios do not use
  */
-export function runnerWith(exhibit: SeededBug): Promise<Runner> {
-  const runner = made.get(exhibit.number) ?? makeRunner(exhibit);
-  made.set(exhibit.number, runner);
+export function runnerWith(bug: SeededBug): Promise<Runner> {
+  const runner = runnerCache.get(bug.number) ?? makeRunner(bug);
+  runnerCache.set(bug.number, runner);
   return runner;
 }
 
-async function makeRunner(exhibit: SeededBug): Promise<Runner> {
-  const module = await importWith(exhibit, 'src/lab/simulate/scenario/run.ts');
+async function makeRunner(bug: SeededBug): Promise<Runner> {
+  const module = await importWith(bug, 'src/lab/simulate/scenario/run.ts');
   if (module === null) {
-    throw new Error(
-      `no scenario runs src/${exhibit.file}, which seeded bug ${exhibit.number} changes`,
-    );
+    throw new Error(`no scenario runs src/${bug.file}, which seeded bug ${bug.number} changes`);
   }
   return module['ScenarioRun'] as Runner;
 }
 
 /** Bundles a module with the seeded bug and imports it. Returns null if the bundle does not include the buggy file. */
 export async function importWith(
-  exhibit: SeededBug,
+  bug: SeededBug,
   file: string,
 ): Promise<{ readonly [name: string]: unknown } | null> {
-  const changed = repositoryFile(`src/${exhibit.file}`);
+  const changed = repositoryFile(`src/${bug.file}`);
   let isReached = false;
-  const defect: Plugin = {
+  const mutationPlugin: Plugin = {
     name: 'defect',
     setup(bundle) {
       bundle.onLoad({ filter: /\.ts$/ }, ({ path }) => {
         if (path !== changed) return null;
         isReached = true;
-        return { contents: mutate(exhibit, readFileSync(path, 'utf8')), loader: 'ts' };
+        return { contents: mutate(bug, readFileSync(path, 'utf8')), loader: 'ts' };
       });
     },
   };
@@ -55,7 +53,7 @@ export async function importWith(
     format: 'esm',
     platform: 'node',
     write: false,
-    plugins: [defect],
+    plugins: [mutationPlugin],
     // The bundle has no file of its own, but src/common/version.ts must find package.json.
     define: { 'import.meta.url': JSON.stringify(pathToFileURL(repositoryFile(file)).href) },
   });

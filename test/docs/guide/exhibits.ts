@@ -17,10 +17,10 @@ const definition = /^(?:export )?(?:async )?(?:function|const|class|interface|ty
  *
  * @throws Error if there is none
  */
-export function exhibitOf(number: number): SeededBug {
-  const exhibit = seededBugs.find((other) => other.number === number);
-  if (exhibit === undefined) throw new Error(`no seeded bug ${number} exists`);
-  return exhibit;
+export function seededBugOf(number: number): SeededBug {
+  const bug = seededBugs.find((other) => other.number === number);
+  if (bug === undefined) throw new Error(`no seeded bug ${number} exists`);
+  return bug;
 }
 
 /** The diff of a seeded bug, with the name of the enclosing definition. */
@@ -30,31 +30,36 @@ export function diffOf({ file, find, replace }: SeededBug): readonly string[] {
   const start = text.lastIndexOf('\n', at) + 1;
   const next = text.indexOf('\n', at + find.length - 1);
   const [before, after] = [text.slice(start, at), text.slice(at + find.length, next)];
-  const was = linesOf(`${before}${find}${after}`);
-  const is = linesOf(`${before}${replace}${after}`);
-  const margin = Math.min(...[...was, ...is].map((line) => line.length - line.trimStart().length));
-  const names = [...text.slice(0, at + (was[0]?.length ?? 0)).matchAll(definition)];
+  const oldLines = linesOf(`${before}${find}${after}`);
+  const newLines = linesOf(`${before}${replace}${after}`);
+  const margin = Math.min(
+    ...[...oldLines, ...newLines].map((line) => line.length - line.trimStart().length),
+  );
+  const names = [...text.slice(0, at + (oldLines[0]?.length ?? 0)).matchAll(definition)];
   const where = names.at(-1)?.[1];
   return [
     `@@ src/${file}${where === undefined ? '' : `, ${where}`} @@`,
-    ...marked(was, is).map(([mark, line]) => `${mark} ${line.slice(margin)}`),
+    ...marked(oldLines, newLines).map(([mark, line]) => `${mark} ${line.slice(margin)}`),
   ];
 }
 
 /** Marks lines as removed or added. The common prefix and suffix appear once, as context. */
-function marked(was: readonly string[], is: readonly string[]): readonly [string, string][] {
-  const shorter = Math.min(was.length, is.length);
+function marked(
+  oldLines: readonly string[],
+  newLines: readonly string[],
+): readonly [string, string][] {
+  const shorter = Math.min(oldLines.length, newLines.length);
   let first = 0;
-  while (first < shorter && was[first] === is[first]) first++;
+  while (first < shorter && oldLines[first] === newLines[first]) first++;
   let last = 0;
-  while (last < shorter - first && was.at(-1 - last) === is.at(-1 - last)) last++;
+  while (last < shorter - first && oldLines.at(-1 - last) === newLines.at(-1 - last)) last++;
   const rows = (mark: string, lines: readonly string[]): [string, string][] =>
     lines.map((line) => [mark, line]);
   return [
-    ...rows(' ', was.slice(0, first)),
-    ...rows('-', was.slice(first, was.length - last)),
-    ...rows('+', is.slice(first, is.length - last)),
-    ...rows(' ', was.slice(was.length - last)),
+    ...rows(' ', oldLines.slice(0, first)),
+    ...rows('-', oldLines.slice(first, oldLines.length - last)),
+    ...rows('+', newLines.slice(first, newLines.length - last)),
+    ...rows(' ', oldLines.slice(oldLines.length - last)),
   ];
 }
 
@@ -64,11 +69,11 @@ function linesOf(text: string): readonly string[] {
 }
 
 /** Lists the test techniques that catch a seeded bug, each with its failing test, and then those that miss it. */
-export function catchesOf(exhibit: SeededBug): readonly string[] {
-  const findings = readRecord()[exhibit.number] ?? {};
+export function detectionsOf(bug: SeededBug): readonly string[] {
+  const findings = readRecord()[bug.number] ?? {};
   const caught: string[] = [];
   const missed: string[] = [];
-  for (const { name } of detectors.filter((net) => reaches(net, exhibit))) {
+  for (const { name } of detectors.filter((detector) => reaches(detector, bug))) {
     const finding = findings[name];
     if (isCaught(finding)) caught.push(...wrap(finding.by, name.padEnd(15)));
     else if (finding !== undefined) missed.push(name);

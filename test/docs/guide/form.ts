@@ -9,7 +9,7 @@ import { widthMax } from './wrap.ts';
 /** The maximum chapter length: about ten minutes of reading. Traces count, but answers to exercises do not. */
 const lineCountMax = 300;
 
-const endings = ['Files', 'Exercises', 'Next'];
+const closingSections = ['Files', 'Exercises', 'Next'];
 
 /** Lists a chapter's deviations from the standard structure. `guide` holds README.md and all chapters, in order. */
 export function structureProblems(chapter: Chapter, guide: readonly Chapter[]): readonly string[] {
@@ -47,9 +47,9 @@ function sectionProblems({ path, text }: Chapter): readonly string[] {
   const end = opening.findIndex((line) => !line.startsWith('>'));
   const question = opening.slice(0, end < 0 ? opening.length : end);
   if (!question.at(-1)?.endsWith('?')) problems.push('below the title, "> ...?" is missing');
-  const last = sections.filter(({ depth }) => depth === 2).slice(-endings.length);
-  if (last.map(({ title }) => title).join() !== endings.join()) {
-    problems.push(`the last sections are not ${endings.join(', ')}`);
+  const last = sections.filter(({ depth }) => depth === 2).slice(-closingSections.length);
+  if (last.map(({ title }) => title).join() !== closingSections.join()) {
+    problems.push(`the last sections are not ${closingSections.join(', ')}`);
   }
   return [...problems, ...exerciseProblems(sections)];
 }
@@ -58,7 +58,7 @@ function exerciseProblems(sections: readonly Section[]): readonly string[] {
   const start = sections.findIndex(({ title }) => title === 'Exercises');
   const end = sections.findIndex(({ title }) => title === 'Next');
   const exercises = sections.slice(start + 1, end);
-  const isCount = exercises.length >= 2 && exercises.length <= 4;
+  const isCountValid = exercises.length >= 2 && exercises.length <= 4;
   const problems = exercises.flatMap(({ title, lines }) => {
     const answer = lines.join('\n').split('<details>')[1] ?? '';
     const numbers = [
@@ -74,7 +74,9 @@ function exerciseProblems(sections: readonly Section[]): readonly string[] {
       ...unknown.map((number) => `no seeded bug ${number} exists`),
     ];
   });
-  return isCount ? problems : [...problems, `${exercises.length} exercises: expected two to four`];
+  return isCountValid
+    ? problems
+    : [...problems, `${exercises.length} exercises: expected two to four`];
 }
 
 function numberIn([, digits]: RegExpExecArray): number {

@@ -20,15 +20,15 @@ function failWith(message: string): never {
 
 for (const chapter of readGuide()) {
   test(`the generated blocks of ${chapter.path} are up to date`, async () => {
-    const renewed = await regenerate(chapter).catch((error: unknown) => {
+    const regenerated = await regenerate(chapter).catch((error: unknown) => {
       if (!(error instanceof GuideError)) throw error;
       return failWith(error.message);
     });
-    if (renewed === chapter.text) return;
-    if (process.env['UPDATE'] === '1') writeFileSync(repositoryFile(chapter.path), renewed);
+    if (regenerated === chapter.text) return;
+    if (process.env['UPDATE'] === '1') writeFileSync(repositoryFile(chapter.path), regenerated);
     else
       failWith(
-        `out of date; review the diff, then run make guide:\n${diffLines(chapter.text, renewed)}`,
+        `out of date; review the diff, then run make guide:\n${diffLines(chapter.text, regenerated)}`,
       );
   });
 }

@@ -7,9 +7,9 @@ import { blocksOf } from './blocks.ts';
 import type { Chapter } from './chapter.ts';
 import { runnerWith } from './defect.ts';
 import { definitionOf, findDefinition } from './definition.ts';
-import { diffOf, exhibitOf } from './exhibits.ts';
+import { diffOf, seededBugOf } from './exhibits.ts';
 import { structureProblems } from './form.ts';
-import { takePart } from './part.ts';
+import { takeExcerpt } from './part.ts';
 import { brokenReferences } from './references.ts';
 import { regenerate } from './regenerate.ts';
 import { fold } from './wrap.ts';
@@ -20,8 +20,8 @@ async function generateBlock(
   ...lines: readonly string[]
 ): Promise<readonly string[]> {
   const text = [comment, '```text', ...lines, '```', ''].join('\n');
-  const renewed = await regenerate({ path: 'docs/learn/guide/x.md', text });
-  return renewed.split('\n').slice(2, -2);
+  const regenerated = await regenerate({ path: 'docs/learn/guide/x.md', text });
+  return regenerated.split('\n').slice(2, -2);
 }
 
 test('regenerating a "play" block of the guide reruns its scenario script and replaces the old trace', async () => {
@@ -44,8 +44,11 @@ test('regenerating a "play" block of the guide reruns its scenario script and re
 test('a "play: on" block of the guide continues the scenario script of the previous block', async () => {
   const text =
     '<!-- play -->\n```text\ncluster n1\n```\n<!-- play: on -->\n```text\nelect n1\n```\n';
-  const renewed = await regenerate({ path: 'docs/learn/guide/x.md', text });
-  assert.match(renewed, /on -->\n```text\nelect n1\n {2}n1 is leader of term 1, commit 1\n```\n$/);
+  const regenerated = await regenerate({ path: 'docs/learn/guide/x.md', text });
+  assert.match(
+    regenerated,
+    /on -->\n```text\nelect n1\n {2}n1 is leader of term 1, commit 1\n```\n$/,
+  );
 });
 
 test('a failed expectation in a "play" block of the guide is an error, unless the block seeds a bug', async () => {
@@ -69,9 +72,9 @@ test('a "scenario" block of the guide with a seeded bug ends at the first safety
 });
 
 test('runnerWith rejects a seeded bug in a file that scenarios do not run', async () => {
-  const exhibit = seededBugs.find(({ file }) => file === 'persistence/file-store.ts');
-  assert.ok(exhibit !== undefined);
-  await assert.rejects(runnerWith(exhibit), /no scenario runs src\/persistence\/file-store\.ts/);
+  const bug = seededBugs.find(({ file }) => file === 'persistence/file-store.ts');
+  assert.ok(bug !== undefined);
+  await assert.rejects(runnerWith(bug), /no scenario runs src\/persistence\/file-store\.ts/);
 });
 
 test('a "commands" block of the guide runs in the repository root and keeps files between commands', async () => {
@@ -116,10 +119,10 @@ test('an invalid guide directive is rejected with its file and line', async () =
 
 test('a guide excerpt needs a unique start line, and includes the lines indented under its end line', () => {
   const lines = ['a', '  1', 'b', '  2', '    3', 'c', 'b'];
-  assert.deepEqual(takePart(lines, { from: 'a', to: 'b' }), ['a', '  1', 'b', '  2', '    3']);
-  assert.deepEqual(takePart(lines, { from: '2', to: null }), ['  2', '    3', 'c', 'b']);
-  assert.throws(() => takePart(lines, { from: 'b', to: null }), /2 lines begin/);
-  assert.throws(() => takePart(lines, { from: 'c', to: 'a' }), /no line begins with "a"/);
+  assert.deepEqual(takeExcerpt(lines, { from: 'a', to: 'b' }), ['a', '  1', 'b', '  2', '    3']);
+  assert.deepEqual(takeExcerpt(lines, { from: '2', to: null }), ['  2', '    3', 'c', 'b']);
+  assert.throws(() => takeExcerpt(lines, { from: 'b', to: null }), /2 lines begin/);
+  assert.throws(() => takeExcerpt(lines, { from: 'c', to: 'a' }), /no line begins with "a"/);
 });
 
 test('findDefinition extracts complete functions, types, constants and methods', () => {
@@ -151,12 +154,12 @@ test('findDefinition extracts complete functions, types, constants and methods',
 });
 
 test('the diff of a seeded bug shows whole lines, with unchanged context', () => {
-  assert.deepEqual(diffOf(exhibitOf(31)), [
+  assert.deepEqual(diffOf(seededBugOf(31)), [
     '@@ src/raft/log.ts, isUpToDate @@',
     '- return otherTerm !== ownTerm ? otherTerm > ownTerm : otherIndex >= lastIndex(log);',
     '+ return otherIndex >= lastIndex(log);',
   ]);
-  for (const exhibit of seededBugs) assert.ok(diffOf(exhibit).length > 1, exhibit.title);
+  for (const bug of seededBugs) assert.ok(diffOf(bug).length > 1, bug.title);
 });
 
 test('long trace lines are wrapped', () => {
@@ -204,15 +207,16 @@ const pages = (text: string): readonly Chapter[] => [
   { path: 'docs/learn/guide/README.md', text: '1. [Title](01-x.md)' },
   { path: 'docs/learn/guide/01-x.md', text },
 ];
-const formOf = (text: string): readonly string[] => {
+const structureProblemsOf = (text: string): readonly string[] => {
   const guide = pages(text);
   return guide.flatMap((chapter) => structureProblems(chapter, guide));
 };
 
 test('the chapter structure check reports each missing element', () => {
-  assert.deepEqual(formOf(validChapter), []);
-  const without = (part: string): string => formOf(validChapter.replace(part, 'x')).join('\n');
-  assert.deepEqual(formOf(validChapter.replace('See [the log](x.md#files).', '')), []);
+  assert.deepEqual(structureProblemsOf(validChapter), []);
+  const without = (part: string): string =>
+    structureProblemsOf(validChapter.replace(part, 'x')).join('\n');
+  assert.deepEqual(structureProblemsOf(validChapter.replace('See [the log](x.md#files).', '')), []);
   assert.match(without('# 1. Title'), /the title/);
   assert.match(without('> Why?'), /below the title/);
   assert.match(without('## Files'), /the last sections/);
@@ -223,32 +227,41 @@ test('the chapter structure check reports each missing element', () => {
   );
   assert.match(without('bug 1]'), /"One" names no seeded bug/);
   assert.match(
-    formOf(validChapter.replace('Seeded bug 1', 'Seeded bug 999')).join(),
+    structureProblemsOf(validChapter.replace('Seeded bug 1', 'Seeded bug 999')).join(),
     /no seeded bug 999/,
   );
   assert.match(without('[Contents](README.md)'), /does not lead to README/);
   assert.match(
-    formOf(validChapter.replace('Title', 'Other')).join(),
+    structureProblemsOf(validChapter.replace('Title', 'Other')).join(),
     /of the list is not "1. Other"/,
   );
-  assert.match(formOf(`${validChapter}${'long '.repeat(21)}`).join(), /has 105 characters/);
+  assert.match(
+    structureProblemsOf(`${validChapter}${'long '.repeat(21)}`).join(),
+    /has 105 characters/,
+  );
 });
 
 test('the chapter reference check reports broken links, files and names', () => {
-  const faults = (text: string): string =>
+  const referenceProblems = (text: string): string =>
     brokenReferences({ path: 'docs/learn/guide/README.md', text }).join('\n');
   assert.equal(
-    faults(
+    referenceProblems(
       '[a](../../../test/scenarios/rules.md#state-figure-2) `src/raft/log.ts` dist/test/docs/guide/play.js',
     ),
     '',
   );
-  assert.equal(faults('[a](../theatre/index.html#scenario=guided%2Felection.txt)'), '');
-  assert.match(faults('[a](nothing.md)'), /nothing\.md, which is not there/);
-  assert.match(faults('[a](../../../test/scenarios/rules.md#nothing)'), /no such heading exists/);
-  assert.match(faults('[a](../theatre/index.html#scenario=nothing.txt)'), /no scenario of/);
-  assert.match(faults('see `src/raft/nothing.ts`'), /src\/raft\/nothing\.ts is named/);
-  assert.match(faults('dist/test/nothing.js'), /test\/nothing\.js is named/);
+  assert.equal(referenceProblems('[a](../theatre/index.html#scenario=guided%2Felection.txt)'), '');
+  assert.match(referenceProblems('[a](nothing.md)'), /nothing\.md, which is not there/);
+  assert.match(
+    referenceProblems('[a](../../../test/scenarios/rules.md#nothing)'),
+    /no such heading exists/,
+  );
+  assert.match(
+    referenceProblems('[a](../theatre/index.html#scenario=nothing.txt)'),
+    /no scenario of/,
+  );
+  assert.match(referenceProblems('see `src/raft/nothing.ts`'), /src\/raft\/nothing\.ts is named/);
+  assert.match(referenceProblems('dist/test/nothing.js'), /test\/nothing\.js is named/);
   const files = '## Files\n\n- [log](../../../src/raft/log.ts): `isUpToDate`,\n  `nothing`\n';
-  assert.match(faults(files), /does not define nothing/);
+  assert.match(referenceProblems(files), /does not define nothing/);
 });

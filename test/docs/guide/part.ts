@@ -1,6 +1,6 @@
 /** Selects an excerpt by the prefixes of its first and last lines. */
 
-export interface Part {
+export interface Excerpt {
   /** The prefix of the first line, which must be unique; null to start at the beginning. */
   readonly from: string | null;
   /** The prefix of the last line (the first match from the start line on); null to continue to the end. */
@@ -8,7 +8,7 @@ export interface Part {
 }
 
 /** Returns the excerpt, including any lines indented under its last line. */
-export function takePart(lines: readonly string[], part: Part | null): readonly string[] {
+export function takeExcerpt(lines: readonly string[], part: Excerpt | null): readonly string[] {
   const { from, to } = part ?? { from: null, to: null };
   const start = from === null ? 0 : lineOf(lines, from);
   const last =
@@ -23,12 +23,12 @@ export function takePart(lines: readonly string[], part: Part | null): readonly 
   return withoutMargin(withoutEmptyEnds(lines.slice(start, end)));
 }
 
-function lineOf(lines: readonly string[], beginning: string): number {
-  const found = [...lines.keys()].filter((at) => lines[at]?.trimStart().startsWith(beginning));
+function lineOf(lines: readonly string[], prefix: string): number {
+  const found = [...lines.keys()].filter((at) => lines[at]?.trimStart().startsWith(prefix));
   const [first, second] = found;
-  if (first === undefined) throw new Error(`no line begins with "${beginning}"`);
+  if (first === undefined) throw new Error(`no line begins with "${prefix}"`);
   if (second !== undefined) {
-    throw new Error(`${found.length} lines begin with "${beginning}": use a unique prefix`);
+    throw new Error(`${found.length} lines begin with "${prefix}": use a unique prefix`);
   }
   return first;
 }

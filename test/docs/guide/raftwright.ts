@@ -7,12 +7,12 @@
  */
 
 import { importWith } from './defect.ts';
-import { exhibitOf } from './exhibits.ts';
+import { seededBugOf } from './exhibits.ts';
 
 const [flag, number, ...args] = process.argv.slice(2);
 if (flag !== '--exhibit') throw new Error('Usage: raftwright.js --exhibit N COMMAND [flags]');
-const exhibit = exhibitOf(Number(number));
-const module = await importWith(exhibit, 'src/main.ts');
-if (module === null) throw new Error(`src/${exhibit.file} is not part of the CLI bundle`);
+const bug = seededBugOf(Number(number));
+const module = await importWith(bug, 'src/main.ts');
+if (module === null) throw new Error(`src/${bug.file} is not part of the CLI bundle`);
 const main = module['main'] as (args: readonly string[]) => Promise<number>;
 process.exitCode = await main(args);

@@ -28,10 +28,10 @@ function linkProblems({ path, text }: Chapter, { file, anchor }: Link): readonly
 
 /** Checks that a link to the theatre (the in-browser simulator) names an existing scenario. */
 function theatreLinkProblems(fragment: string): readonly string[] {
-  const place = parseFragment(fragment);
-  if (place === null) return [`invalid theatre link #${fragment}`];
-  const isThere = place.kind === 'script' || existsSync(scenarioFile(place.path));
-  return isThere ? [] : [`the theatre has no scenario of #${fragment}`];
+  const target = parseFragment(fragment);
+  if (target === null) return [`invalid theatre link #${fragment}`];
+  const exists = target.kind === 'script' || existsSync(scenarioFile(target.path));
+  return exists ? [] : [`the theatre has no scenario of #${fragment}`];
 }
 
 /** Reports the file paths in a chapter's prose and commands that do not exist. */

@@ -7,8 +7,8 @@ import type { Chapter } from './chapter.ts';
 import { Shell } from './commands.ts';
 import { compare } from './comparison.ts';
 import { definitionOf } from './definition.ts';
-import { catchesOf, diffOf, exhibitOf } from './exhibits.ts';
-import { takePart } from './part.ts';
+import { detectionsOf, diffOf, seededBugOf } from './exhibits.ts';
+import { takeExcerpt } from './part.ts';
 import { type Bug, playScript } from './scripts.ts';
 import { fold } from './wrap.ts';
 
@@ -20,14 +20,14 @@ type Lines = readonly string[];
  * @throws GuideError if generating a block fails
  */
 export async function regenerate({ path, text }: Chapter): Promise<string> {
-  const maker = new BlockGenerator();
+  const generator = new BlockGenerator();
   try {
     return await regenerateBlocks(path, text, async (block) => {
-      const lines = takePart(await maker.make(block), partOf(block));
+      const lines = takeExcerpt(await generator.generate(block), partOf(block));
       return block.kind === 'exhibit' ? lines : withoutStars(lines).flatMap(fold);
     });
   } finally {
-    maker.close();
+    generator.close();
   }
 }
 
@@ -54,7 +54,7 @@ class BlockGenerator {
   #script: Lines = [];
   #shell: Shell | null = null;
 
-  async make(block: Block): Promise<Lines> {
+  async generate(block: Block): Promise<Lines> {
     const { kind, subject, bug } = block;
     switch (kind) {
       case 'scenario':
@@ -71,9 +71,9 @@ class BlockGenerator {
         this.#shell ??= new Shell();
         return this.#shell.run(block.lines);
       case 'exhibit':
-        return diffOf(exhibitOf(Number(subject)));
+        return diffOf(seededBugOf(Number(subject)));
       case 'caught':
-        return catchesOf(exhibitOf(Number(subject)));
+        return detectionsOf(seededBugOf(Number(subject)));
       case 'compare':
         return compare(block.lines);
       default:

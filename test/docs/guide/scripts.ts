@@ -3,7 +3,7 @@
 import { ScenarioRun, type StepResult } from '../../../src/lab/simulate/scenario/run.ts';
 import { parseScript, type Step } from '../../../src/lab/simulate/scenario/script.ts';
 import { type Runner, runnerWith } from './defect.ts';
-import { exhibitOf } from './exhibits.ts';
+import { seededBugOf } from './exhibits.ts';
 
 /** A bug seeded into the core. */
 export interface Bug {
@@ -26,19 +26,19 @@ export async function playScript(
   script: readonly string[],
   bug: Bug | null,
 ): Promise<readonly string[]> {
-  const Run: Runner = bug === null ? ScenarioRun : await runnerWith(exhibitOf(bug.exhibit));
+  const Run: Runner = bug === null ? ScenarioRun : await runnerWith(seededBugOf(bug.exhibit));
   const run = new Run();
   const written = script.filter((line) => !line.startsWith(' '));
-  const told: string[] = [];
+  const output: string[] = [];
   for (const { text, step } of parseScript('script', written.join('\n')).lines) {
-    told.push(text);
+    output.push(text);
     if (step === null) continue;
     const { trace, isOver } = playStep(run, step, bug !== null);
-    told.push(...trace.map((line) => `  ${line}`));
+    output.push(...trace.map((line) => `  ${line}`));
     if (isOver) break;
     if (bug?.isJudged === false) run.world.checker.turnOff();
   }
-  return told;
+  return output;
 }
 
 interface StepOutput {

@@ -36,7 +36,7 @@ test("the manual's commands deploy a cluster, restore it, and rebuild it from it
   const addresses = [1, 2, 3].flatMap((host) => [`10.0.0.${host}:2379`, `10.0.0.${host}:2380`]);
   const ports = new Map(addresses.map((address, at) => [address, free[at] ?? 0]));
   const machine = (name: string): Machine => new Machine(join(directory, name), ports);
-  const [desk, n1, n2, n3] = [machine('desk'), machine('n1'), machine('n2'), machine('n3')];
+  const [workstation, n1, n2, n3] = [machine('desk'), machine('n1'), machine('n2'), machine('n3')];
   const all = [n1, n2, n3];
   const onEach = (commands: string) => Promise.all(all.map((each) => each.run(commands)));
   t.after(async () => {
@@ -44,14 +44,14 @@ test("the manual's commands deploy a cluster, restore it, and rebuild it from it
     rmSync(directory, { recursive: true });
   });
 
-  await desk.run(next('Certificates'));
+  await workstation.run(next('Certificates'));
   const [install, flags] = [next('Members'), next('Members')];
   const setUp = async (each: Machine): Promise<void> => {
     const host = all.indexOf(each) + 1;
-    const own = each.local(`10.0.0.${host}`);
+    const own = each.localize(`10.0.0.${host}`);
     const files = { 'ca.crt': 'ca.crt', 'member.crt': `${own}.crt`, 'member.key': `${own}.key` };
     for (const [to, from] of Object.entries(files)) {
-      copyFileSync(desk.path(`root/${from}`), each.path(`etc/raftwright/${to}`));
+      copyFileSync(workstation.path(`root/${from}`), each.path(`etc/raftwright/${to}`));
     }
     await each.run(install);
     const differing = /(?<=^ETCD_NAME=n|^ETCD_LISTEN_\w+=https:\/\/10\.0\.0\.)1/gm;
@@ -73,14 +73,14 @@ test("the manual's commands deploy a cluster, restore it, and rebuild it from it
   await n1.run(variables + next('Take a backup'));
   await n1.run(`${variables}etcdctl put greeting lost`);
   // This block ends with `serve`, which keeps running. The environment variables override its default addresses.
-  const alone = n1.shell(next('Restore it').replace(/^(?=\S+ serve )/m, 'exec '), {
+  const standalone = n1.shell(next('Restore it').replace(/^(?=\S+ serve )/m, 'exec '), {
     ETCD_LISTEN_CLIENT_URLS: `http://127.0.0.1:${ownPort}`,
     ETCD_LISTEN_PEER_URLS: `http://127.0.0.1:${ownPeerPort}`,
   });
-  await alone.until(isReady);
-  alone.process.kill('SIGKILL');
-  await alone.ended;
-  assert.match(alone.stdout, /has the 1 keys/);
+  await standalone.until(isReady);
+  standalone.process.kill('SIGKILL');
+  await standalone.ended;
+  assert.match(standalone.stdout, /has the 1 keys/);
   for (const each of [n2, n3]) copyFileSync(n1.path('root/backup.db'), each.path('root/backup.db'));
   await onEach(next('Restore it'));
   await onEach(next('Restore it'));
@@ -88,7 +88,7 @@ test("the manual's commands deploy a cluster, restore it, and rebuild it from it
 
   await n1.run(`${variables}etcdctl put greeting last`);
   assert.equal(await greeting(n3), 'last');
-  await Promise.all([n1.lose(), n2.lose()]);
+  await Promise.all([n1.wipe(), n2.wipe()]);
   await n3.run(variables + next('When a majority is lost'));
   assert.ok(readFileSync(n3.path('root/last.db')).includes('last'));
   await n3.run(variables + next('When a majority is lost'));

@@ -14,7 +14,7 @@ import {
   writeFileSync,
 } from 'node:fs';
 import { join } from 'node:path';
-import { Child, type Ended, hangMs, repositoryFile } from '../../support/process.ts';
+import { Child, hangMs, type ProcessResult, repositoryFile } from '../../support/process.ts';
 
 const stubbedCommands = ['systemctl', 'journalctl', 'useradd', 'chown', 'git', 'make'];
 
@@ -52,7 +52,7 @@ export class Machine {
   }
 
   /** Rewrites text from the manual to use this host's paths and local addresses. */
-  local(text: string): string {
+  localize(text: string): string {
     return text
       .replace(/(?<![\w/])\/(etc|opt|var)\//g, (path) => this.path(path))
       .replace(/10\.\d+\.0\.\d+(:\d+)?/g, (address, port) => {
@@ -65,16 +65,21 @@ export class Machine {
   }
 
   write(path: string, text: string): void {
-    writeFileSync(this.path(path), this.local(text));
+    writeFileSync(this.path(path), this.localize(text));
   }
 
   /** Starts commands in the home directory. The shell exits at the first one that fails. */
   shell(commands: string, env: Record<string, string> = {}): Child {
-    const lines = [...prelude, longTimeoutAlias, `cd ${this.path('root')}`, this.local(commands)];
+    const lines = [
+      ...prelude,
+      longTimeoutAlias,
+      `cd ${this.path('root')}`,
+      this.localize(commands),
+    ];
     return new Child('sh', ['-ec', lines.join('\n')], { no_proxy: '127.0.0.1', ...env });
   }
 
-  async attempt(commands: string): Promise<Ended> {
+  async attempt(commands: string): Promise<ProcessResult> {
     const shell = this.shell(commands);
     const requests = (): string[] => shell.lines.filter((line) => line.startsWith('@'));
     for (let done = 0; ; done++) {
@@ -106,11 +111,11 @@ export class Machine {
     else if (command === 'systemctl restart raftwright') await this.#restart();
     else if (command === 'journalctl -u raftwright') await this.#member?.until(isReady);
     else if (command.startsWith('git clone ')) symlinkSync(repositoryFile(''), last);
-    else if (command.startsWith('chown ')) this.#own(command, last);
+    else if (command.startsWith('chown ')) this.#chown(command, last);
     else assert.match(command, /^(useradd|make|git -C \S+ pull)\b/);
   }
 
-  #own(command: string, path: string): void {
+  #chown(command: string, path: string): void {
     const found = statSync(path);
     assert.match(command, found.isDirectory() ? /^chown -R raftwright\b/ : /^chown raftwright\b/);
     this.#owned.add(found.ino);
@@ -120,7 +125,7 @@ export class Machine {
   #start(): void {
     const unit = readFileSync(this.path('etc/systemd/system/raftwright.service'), 'utf8');
     const setting = (name: string): string =>
-      this.local(new RegExp(`^${name}=(.*)$`, 'm').exec(unit)?.[1] ?? '');
+      this.localize(new RegExp(`^${name}=(.*)$`, 'm').exec(unit)?.[1] ?? '');
     const state = this.path(`var/lib/${setting('StateDirectory')}`);
     if (!existsSync(state)) {
       mkdirSync(state);
@@ -149,7 +154,7 @@ export class Machine {
   }
 
   /** Replaces this host with an empty one. */
-  async lose(): Promise<void> {
+  async wipe(): Promise<void> {
     await this.stop('SIGKILL');
     rmSync(this.#root, { recursive: true });
     this.#owned.clear();

@@ -9,7 +9,7 @@ import { after, test } from 'node:test';
 import { gzipSync } from 'node:zlib';
 import { workloads } from '../../../src/lab/check/workloads/index.ts';
 import { checkCommand } from '../../../src/lab/cli/check-command.ts';
-import { runHere } from '../../cli/run-here.ts';
+import { runInProcess } from '../../cli/run-here.ts';
 import { repositoryFile } from '../../support/process.ts';
 
 const scratch = mkdtempSync(join(tmpdir(), 'raftwright-check-'));
@@ -19,10 +19,10 @@ function check(
   name: string,
   content: string | Buffer,
   ...flags: readonly string[]
-): ReturnType<typeof runHere> {
+): ReturnType<typeof runInProcess> {
   const path = join(scratch, name);
   writeFileSync(path, content);
-  return runHere(checkCommand, path, ...flags);
+  return runInProcess(checkCommand, path, ...flags);
 }
 
 /** A history with a write of 7, followed by a read that returns `read`. */
@@ -52,7 +52,7 @@ const columns = (read: string): string =>
   ].join('\n');
 
 test('check detects the history format from the content, not the file name', () => {
-  const forms: readonly (readonly [name: string, of: (read: string) => string | Buffer])[] = [
+  const formats: readonly (readonly [name: string, of: (read: string) => string | Buffer])[] = [
     ['history.edn.txt', edn],
     ['HISTORY.EDN', (read) => `[${edn(read)}]`],
     ['history.edn.gz', (read) => gzipSync(edn(read))],
@@ -61,13 +61,13 @@ test('check detects the history format from the content, not the file name', () 
     ['history.txt', columns],
     ['issue.md', (read) => `\`\`\`clj\n${edn(read).trimStart()}\`\`\`\n`],
   ];
-  for (const [name, of] of forms) {
+  for (const [name, of] of formats) {
     const right = check(name, of('7'));
-    assert.equal(right.status, 0, `${name}: ${right.said}`);
-    assert.match(right.said, /Ignored events of non-client processes: 1 of nemesis/);
+    assert.equal(right.status, 0, `${name}: ${right.output}`);
+    assert.match(right.output, /Ignored events of non-client processes: 1 of nemesis/);
     const wrong = check(name, of('8'));
-    assert.equal(wrong.status, 1, `${name}: ${wrong.said}`);
-    assert.match(wrong.said, /\.json$|\.md$/.test(name) ? /lines 5–6/ : /lines 4–5/);
+    assert.equal(wrong.status, 1, `${name}: ${wrong.output}`);
+    assert.match(wrong.output, /\.json$|\.md$/.test(name) ? /lines 5–6/ : /lines 4–5/);
   }
 });
 
@@ -84,8 +84,8 @@ test('check detects a key lost after a node is killed, without --strict and in e
   };
   for (const [name, text] of Object.entries(forgotten)) {
     const killed = check(name, text);
-    assert.equal(killed.status, 1, `${name}: ${killed.said}`);
-    assert.match(killed.said, /Maelstrom ignores them, and accepts the history/);
+    assert.equal(killed.status, 1, `${name}: ${killed.output}`);
+    assert.match(killed.output, /Maelstrom ignores them, and accepts the history/);
     const paused = text.replace('kill', 'pause');
     assert.equal(check(name, paused).status, 0, name);
     assert.equal(check(name, paused, '--strict').status, 1, name);
@@ -101,20 +101,20 @@ test('check loses no event of history.txt when a value contains a Unicode line s
     '1\t:invoke\t:read\tnil',
     '1\t:ok\t:read\tnil',
   ];
-  assert.match(check('history.txt', events.join('\n')).said, /^Not linearizable/);
+  assert.match(check('history.txt', events.join('\n')).output, /^Not linearizable/);
 });
 
 test('check reports unknown for a history without successful operations, in any workload', () => {
   for (const { name, functions } of workloads) {
     const empty = check('empty.jsonl', '', '-w', name);
-    assert.equal(empty.status, 2, `${name}: ${empty.said}`);
+    assert.equal(empty.status, 2, `${name}: ${empty.output}`);
     const f = functions.includes('poll') ? 'send' : (functions[0] ?? '');
     const value = f === 'txn' ? '[["r",1,null]]' : 'null';
     const event = `"process":0,"f":"${f}","key":"k","value":${value}`;
     const lines = `{${event},"type":"invoke"}\n{${event},"type":"info","error":"net-timeout"}\n`;
     const timeouts = check('timeouts.jsonl', lines, '-w', name);
-    assert.equal(timeouts.status, 2, `${name}: ${timeouts.said}`);
-    assert.match(timeouts.said, /No operation succeeded, out of 1/);
+    assert.equal(timeouts.status, 2, `${name}: ${timeouts.output}`);
+    assert.match(timeouts.output, /No operation succeeded, out of 1/);
   }
 });
 
@@ -134,13 +134,13 @@ test('check detects the workload from the operations if --workload is absent', (
     [':add', '-7', '-7', /^pn-counter: unknown/m],
     [':send', '[[:send "k" 1]]', '[[:send "k" [0 1]]]', /no message was lost/],
   ];
-  for (const [f, asked, got, wanted] of cases) {
+  for (const [f, invokeValue, okValue, pattern] of cases) {
     const event = (type: string, value: string): string =>
       `{:process 0, :type ${type}, :f ${f}, :value ${value}}\n`;
-    const { said } = check('history.edn', event(':invoke', asked) + event(':ok', got));
-    assert.match(said, wanted);
-    const columns = `0\t:invoke\t${f}\t${asked}\n0\t:ok\t${f}\t${got}\n`;
-    assert.match(check('history.txt', columns).said, wanted);
+    const { output } = check('history.edn', event(':invoke', invokeValue) + event(':ok', okValue));
+    assert.match(output, pattern);
+    const columns = `0\t:invoke\t${f}\t${invokeValue}\n0\t:ok\t${f}\t${okValue}\n`;
+    assert.match(check('history.txt', columns).output, pattern);
   }
 });
 
@@ -150,8 +150,8 @@ test('workload detection ignores field order, commas and line breaks', () => {
   const added =
     set(':invoke', ':add', '1') + set(':ok', ':add', '1') + set(':invoke', ':read', 'nil');
   assert.equal(check('set.edn', added + set(':ok', ':read', '#{1}')).status, 0);
-  assert.match(check('set.edn', added + set(':ok', ':read', '#{}')).said, /^Lost: element 1/);
-  assert.match(check('counter.edn', added + set(':ok', ':read', '2')).said, /^Wrong sum: 2/);
+  assert.match(check('set.edn', added + set(':ok', ':read', '#{}')).output, /^Lost: element 1/);
+  assert.match(check('counter.edn', added + set(':ok', ':read', '2')).output, /^Wrong sum: 2/);
   const event = (type: string, read: number[] | null): unknown => ({
     process: 0,
     type,
@@ -160,7 +160,7 @@ test('workload detection ignores field order, commas and line breaks', () => {
   });
   const json = JSON.stringify([event('invoke', null), event('ok', [7])], null, 2);
   assert.match(
-    check('transactions.json', json).said,
+    check('transactions.json', json).output,
     /read \[7\] of key 1; no transaction appended 7/,
   );
 });
@@ -168,21 +168,21 @@ test('workload detection ignores field order, commas and line breaks', () => {
 test('check reads the first fenced block of a Markdown file, and reports line numbers of the file', () => {
   const page = (read: string): string => `It went wrong:\n\n~~~clojure\n${edn(read)}~~~\nWhy?\n`;
   assert.equal(check('issue.md', page('7')).status, 0);
-  assert.match(check('issue.md', page('8')).said, /lines 7–8/);
+  assert.match(check('issue.md', page('8')).output, /lines 7–8/);
 });
 
 test('check rejects a file that contains two histories', () => {
   const list = `[${edn('7')}]`;
   const array = `[${jsonEvents('7').join(',')}]`;
-  for (const [text, fault] of [
+  for (const [text, pattern] of [
     [`${list}\n${list}`, /line 7: unexpected content after the top-level list/],
     [`${edn('7')}\n${list}`, /line 7: unexpected top-level list/],
     [`${array}\n${array}`, /line 2: a second history begins/],
     [`${array}\n${jsonEvents('7').join('\n')}`, /line 2: a second history begins/],
   ] as const) {
-    const { status, said } = check('two', text);
+    const { status, output } = check('two', text);
     assert.equal(status, 254);
-    assert.match(said, fault);
+    assert.match(output, pattern);
   }
 });
 
@@ -191,7 +191,7 @@ test("check accepts Elle's names for workloads and consistency models", () => {
     `{:process 0, :type ${type}, :f :txn, :value [[:append 5 1]]}\n`;
   const text = event(':invoke') + event(':ok');
   const flags = ['-w', 'list-append', '--consistency-models', ':Snapshot-Isolation'];
-  assert.match(check('elle.edn', text, ...flags).said, /the history is snapshot-isolation/);
+  assert.match(check('elle.edn', text, ...flags).output, /the history is snapshot-isolation/);
 });
 
 test('check accepts Go-style and keyword-style names in JSON histories', () => {
@@ -214,18 +214,18 @@ test('check accepts Go-style and keyword-style names in JSON histories', () => {
 
 test('check rejects a kafka operation that has several micro-operations', () => {
   const steps = '[[:send "k" 1] [:send "k" 2]]';
-  const { status, said } = check('k.edn', `{:process 0 :type :invoke :f :send :value ${steps}}`);
+  const { status, output } = check('k.edn', `{:process 0 :type :invoke :f :send :value ${steps}}`);
   assert.equal(status, 254);
-  assert.match(said, /line 1: a send with several steps/);
+  assert.match(output, /line 1: a send with several steps/);
 });
 
 test('check rejects a write of nil to a register', () => {
   const event = (type: string, f: string): string =>
     `{:process 0, :type ${type}, :f :txn, :value [[${f} 1 nil]]}\n`;
   const ended = (f: string): string => event(':invoke', f) + event(':ok', f);
-  const { status, said } = check('nil.edn', ended(':r') + ended(':w'));
+  const { status, output } = check('nil.edn', ended(':r') + ended(':w'));
   assert.equal(status, 254);
-  assert.match(said, /line 3: null is written to key 1/);
+  assert.match(output, /line 3: null is written to key 1/);
 });
 
 test('check supports --initial-value and --ignore-nil-reads', () => {
@@ -234,16 +234,16 @@ test('check supports --initial-value and --ignore-nil-reads', () => {
 `;
   const hinted = check('zero.edn', zeroFirst + edn('7'));
   assert.equal(hinted.status, 1);
-  assert.match(hinted.said, /linearizable if every key initially held 0 \(--initial-value 0\)/);
+  assert.match(hinted.output, /linearizable if every key initially held 0 \(--initial-value 0\)/);
   assert.equal(check('zero.edn', zeroFirst + edn('7'), '--initial-value', '0').status, 0);
   assert.equal(check('zero.edn', zeroFirst + edn('0'), '--initial-value', '0').status, 1);
 
   const nil = check('nil.edn', edn('nil'));
   assert.equal(nil.status, 1);
-  assert.match(nil.said, /linearizable if reads of nil are ignored \(--ignore-nil-reads\)/);
+  assert.match(nil.output, /linearizable if reads of nil are ignored \(--ignore-nil-reads\)/);
   assert.equal(check('nil.edn', edn('nil'), '--ignore-nil-reads').status, 0);
-  assert.match(check('both.edn', zeroFirst + edn('nil')).said, /--initial-value 0.*--ignore-nil/);
-  assert.doesNotMatch(check('wrong.edn', edn('8')).said, /linearizable if/);
+  assert.match(check('both.edn', zeroFirst + edn('nil')).output, /--initial-value 0.*--ignore-nil/);
+  assert.doesNotMatch(check('wrong.edn', edn('8')).output, /linearizable if/);
 });
 
 test('check enables --strict if results.json says that the run used strict checking', () => {
@@ -272,15 +272,15 @@ test('check explains why a file is not a history', () => {
     [`[${jsonEvents('7').join(',')}`, /unterminated array of events/],
   ];
   for (const [content, message] of cases) {
-    const { status, said } = check('strange', content);
-    assert.equal(status, 254, said);
-    assert.match(said, message);
+    const { status, output } = check('strange', content);
+    assert.equal(status, 254, output);
+    assert.match(output, message);
   }
   const run = join(scratch, 'run');
   mkdirSync(run);
   writeFileSync(join(run, 'history.edn'), '');
   assert.match(
-    runHere(checkCommand, run).said,
+    runInProcess(checkCommand, run).output,
     /run cannot be read: it is a directory; its history is .*run\/history\.edn/,
   );
 });
@@ -295,10 +295,10 @@ test('check rejects a history of another workload instead of treating it as empt
     ['g-counter', '[7]', /line 2: a counter value must be a number, not \[7\]/],
     ['pn-counter', '"none"', /line 2: a counter value must be a number, not "none"/],
   ] as const;
-  for (const [workload, value, fault] of cases) {
-    const { status, said } = check('other.edn', history(value), '-w', workload);
+  for (const [workload, value, pattern] of cases) {
+    const { status, output } = check('other.edn', history(value), '-w', workload);
     assert.equal(status, 254);
-    assert.match(said, fault);
+    assert.match(output, pattern);
   }
 });
 

@@ -11,7 +11,7 @@ import { deepTest, deepUnless } from '../../support/tiers.ts';
 import { temporaryDirectory } from '../../system/package/packed.ts';
 
 const bin = repositoryFile('bin/raftwright');
-const patient = ['--hang-timeout', `${hangMs / 1000}`];
+const hangTimeoutFlags = ['--hang-timeout', `${hangMs / 1000}`];
 const course = (...args: string[]) => run(bin, ['course', ...args]);
 
 for (const [language, tool] of [
@@ -29,7 +29,7 @@ for (const [language, tool] of [
     const [directory, diagram] = [join(root, 'my raft'), join(root, 'diagram.html')];
     const started = await course('start', directory, '--language', language);
     assert.match(started.stdout, /Stage 1: A single node/);
-    const flags = ['--hint', '--diagram', diagram, ...patient];
+    const flags = ['--hint', '--diagram', diagram, ...hangTimeoutFlags];
     const { status, stdout } = await course('check', directory, ...flags);
     assert.equal(status, 1);
     assert.match(stdout, /^Stage {2}0 .* passed .*\nStage .* FAILED\n\nRule/);
@@ -60,7 +60,7 @@ test('course check accepts a command with arguments, and exits with 0 if the sta
     'check',
     '--up-to',
     '0',
-    ...patient,
+    ...hangTimeoutFlags,
     '--',
     'node',
     '--no-warnings',
@@ -71,7 +71,7 @@ test('course check accepts a command with arguments, and exits with 0 if the sta
 
 test('course check explains why a program cannot be started', () => {
   const directory = temporaryDirectory();
-  for (const [name, text, mode, said] of [
+  for (const [name, text, mode, pattern] of [
     ['plain', '#!/bin/sh\n', 0o644, /chmod \+x/],
     ['bare', 'echo\n', 0o755, /does not begin with "#!"/],
     ['windows', '#!/bin/sh\r\n', 0o755, /Windows line endings/],
@@ -81,7 +81,7 @@ test('course check explains why a program cannot be started', () => {
     ['broken.ts', 'let = = 1', 0o644, /does not compile/],
   ] as const) {
     writeFileSync(join(directory, name), text, { mode });
-    assert.throws(() => launchOf([join(directory, name)], directory), said);
+    assert.throws(() => launchOf([join(directory, name)], directory), pattern);
   }
   assert.throws(() => launchOf([directory], directory), /no node\.py, .* found in /);
   assert.throws(() => launchOf([join(directory, 'missing.py')], directory), /does not exist/);
@@ -89,7 +89,7 @@ test('course check explains why a program cannot be started', () => {
 
 deepTest('the reference solution passes all course stages as real processes', async () => {
   const raft = repositoryFile('bin/short-raft');
-  const { status, stdout } = await course('check', raft, '--seeds', '21..22', ...patient);
+  const { status, stdout } = await course('check', raft, '--seeds', '21..22', ...hangTimeoutFlags);
   assert.match(stdout, /Stages 0 to 12 pass/);
   assert.equal(status, 0);
 });
@@ -102,7 +102,7 @@ for (const [pipe, end] of [
     const diagram = join(temporaryDirectory(), 'diagram.html');
     const script = join(temporaryDirectory(), 'my node');
     writeFileSync(script, `#!/bin/sh\necho '\u001b[2J<img src=x>'${end}\n`, { mode: 0o755 });
-    const flags = ['--stderr', '--diagram', diagram, ...patient];
+    const flags = ['--stderr', '--diagram', diagram, ...hangTimeoutFlags];
     const { stdout, stderr } = await course('check', script, ...flags);
     assert.ok(stdout.includes('\\u001b[2J<img src=x>'), stdout);
     assert.ok(!(stdout + stderr).includes('\u001b'));
@@ -118,7 +118,7 @@ test('Ctrl-C during course check kills the program and its children', {
     'course',
     'check',
     '--stderr',
-    ...patient,
+    ...hangTimeoutFlags,
     '--',
     'sh',
     '-c',
@@ -135,7 +135,7 @@ test('Ctrl-C during course check kills the program and its children', {
 test('course check prints a link to the cluster view when stage 12 fails', async () => {
   const diagram = join(temporaryDirectory(), 'my diagram.html');
   const skeleton = repositoryFile('course/skeletons/javascript/node.mjs');
-  const flags = ['--stage', '12', '--diagram', diagram, ...patient];
+  const flags = ['--stage', '12', '--diagram', diagram, ...hangTimeoutFlags];
   const { status, stdout } = await course('check', skeleton, ...flags);
   assert.equal(status, 1);
   const link = new URL(/^Cluster +(\S+)$/m.exec(stdout)?.[1] ?? assert.fail(stdout));

@@ -7,22 +7,22 @@ import { test } from 'node:test';
 import { diagramCommand } from '../../../src/lab/cli/diagram-command.ts';
 import { scenarioCommand } from '../../../src/lab/cli/scenario-command.ts';
 import { Model } from '../../../src/lab/show/pages/browser/diagram/model.ts';
-import { runHere } from '../../cli/run-here.ts';
+import { runInProcess } from '../../cli/run-here.ts';
 import { directory, fileOf, simulatedTrace } from '../../observe/trace/simulated.ts';
 import { repositoryFile, run } from '../../support/process.ts';
 import { deepTest } from '../../support/tiers.ts';
 
-const inside = (name: string): string => join(directory, name);
+const tempPath = (name: string): string => join(directory, name);
 
 deepTest(
   'diagram renders a simulated run with its elections, crashes, faults and operations',
   async () => {
     const trace = fileOf((await simulatedTrace(17, {})).lines);
-    const page = inside('page.html');
+    const page = tempPath('page.html');
     const flags = ['--output', page, '--title', 'Seed <17>'];
-    const { status, said } = runHere(diagramCommand, trace, ...flags);
-    assert.equal(status, 0, said);
-    assert.match(said, /page\.html: 0\.\d MB/);
+    const { status, output } = runInProcess(diagramCommand, trace, ...flags);
+    assert.equal(status, 0, output);
+    assert.match(output, /page\.html: 0\.\d MB/);
     const html = readFileSync(page, 'utf8');
     assert.match(html, /<h1>Seed &lt;17&gt;<\/h1>/);
     const data = /<script type="application\/json" id="data">(.*)<\/script>/.exec(html)?.[1] ?? '';
@@ -57,10 +57,10 @@ deepTest(
 );
 
 test('diagram renders the trace of a scenario', () => {
-  const [trace, page] = [inside('scenario.jsonl'), inside('scenario.html')];
+  const [trace, page] = [tempPath('scenario.jsonl'), tempPath('scenario.html')];
   const script = repositoryFile('test/scenarios/elections/candidate-refuses-its-rivals.txt');
-  assert.equal(runHere(scenarioCommand, script, '--trace', trace).status, 0);
-  assert.equal(runHere(diagramCommand, trace, '-o', page).status, 0);
+  assert.equal(runInProcess(scenarioCommand, script, '--trace', trace).status, 0);
+  assert.equal(runInProcess(diagramCommand, trace, '-o', page).status, 0);
   const data = /id="data">(.*)<\/script>/.exec(readFileSync(page, 'utf8'))?.[1] ?? '';
   const model = new Model(JSON.parse(data));
   const types = Array.from(model.messages.sentMs, (_, message) => model.typeOf(message));
@@ -79,19 +79,24 @@ test('diagram names a missing or invalid trace file in its error', async () => {
   const wrong = fileOf(['{"a":1}']);
   const cases: [args: string[], message: RegExp][] = [
     [[wrong], /\.jsonl:1: not a trace/],
-    [[inside('missing.jsonl')], /missing\.jsonl/],
+    [[tempPath('missing.jsonl')], /missing\.jsonl/],
     [[wrong, '--size', '3'], /--size/],
   ];
   for (const [args, message] of cases) {
-    const { status, said } = runHere(diagramCommand, ...args);
-    assert.equal(status, 254, said);
-    assert.match(said, message);
+    const { status, output } = runInProcess(diagramCommand, ...args);
+    assert.equal(status, 254, output);
+    assert.match(output, message);
   }
 });
 
 test('diagram reports an unwritable output file', async () => {
   const trace = fileOf((await simulatedTrace(5, { faultyMs: 300 })).lines);
-  const { status, said } = runHere(diagramCommand, trace, '--output', inside('no/such/page.html'));
-  assert.equal(status, 254, said);
-  assert.match(said, /cannot write .*page\.html/);
+  const { status, output } = runInProcess(
+    diagramCommand,
+    trace,
+    '--output',
+    tempPath('no/such/page.html'),
+  );
+  assert.equal(status, 254, output);
+  assert.match(output, /cannot write .*page\.html/);
 });

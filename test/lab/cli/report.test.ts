@@ -17,7 +17,7 @@ import { after, test } from 'node:test';
 import { readMaelstromOutcome } from '../../../src/lab/cli/maelstrom-presets/maelstrom-results.ts';
 import { reportCommand } from '../../../src/lab/cli/report-command.ts';
 import { RunFiles } from '../../../src/lab/run/recorded/files.ts';
-import { ranHere } from '../../cli/run-here.ts';
+import { runLikeProcess } from '../../cli/run-here.ts';
 import { repositoryFile } from '../../support/process.ts';
 
 const scratch = mkdtempSync(join(tmpdir(), 'raftwright-report-command-'));
@@ -50,7 +50,7 @@ function edit(file: string, from: string | RegExp, to: string): void {
 }
 
 function report(...args: readonly string[]) {
-  const { status, out: stdout, err: stderr } = ranHere(reportCommand, ...args);
+  const { status, out: stdout, err: stderr } = runLikeProcess(reportCommand, ...args);
   return { status, stdout, stderr };
 }
 
@@ -74,7 +74,7 @@ test('the report of a Maelstrom run shows statistics, faults, nodes, and the ver
   assert.equal(status, 0, stdout);
   assert.match(stdout, /VALID: 159 operations/);
   const text = pageText(output);
-  for (const said of [
+  for (const expected of [
     'lin-kv under Maelstrom: 5 nodes linearizable',
     'invoked ok negative reply fail info',
     'all 159 116 39 2 2',
@@ -90,7 +90,7 @@ test('the report of a Maelstrom run shows statistics, faults, nodes, and the ver
     'Roles are not known, because jepsen.log does not record when the history began.',
     'There is no message diagram',
   ]) {
-    assert.ok(text.includes(said), `${said}\n${text}`);
+    assert.ok(text.includes(expected), `${expected}\n${text}`);
   }
   const { lanes, faults } = dataOf(output);
   const conditions = lanes.map((lane: { conditions: { condition: string }[] }) =>
@@ -113,21 +113,21 @@ test('the report of a Maelstrom run shows statistics, faults, nodes, and the ver
 
 test("the report begins with a warning if Maelstrom's verdict differs from raftwright's", () => {
   // A read of a value that was never written.
-  const lies = copyOfMaelstrom((directory) =>
+  const withBadRead = copyOfMaelstrom((directory) =>
     edit(
       join(directory, 'history.edn'),
       /:type :ok, :f :read, :value \[0 \d\]/,
       ':type :ok, :f :read, :value [0 77]',
     ),
   );
-  const bad = report(lies);
+  const bad = report(withBadRead);
   assert.equal(bad.status, 1, bad.stderr);
   assert.match(
     bad.stdout,
     /WARNING: The two checkers differ: Maelstrom says that the history is linearizable, and raftwright says that it is not linearizable/,
   );
-  assert.match(pageText(lies), /invalid The two checkers differ/);
-  assert.match(pageText(lies, 'counterexample.html'), /It returned 77/);
+  assert.match(pageText(withBadRead), /invalid The two checkers differ/);
+  assert.match(pageText(withBadRead, 'counterexample.html'), /It returned 77/);
 
   const stricter = copyOfMaelstrom((directory) =>
     edit(join(directory, 'results.edn'), /:workload \{:valid\? true/, ':workload {:valid? false'),
@@ -137,9 +137,9 @@ test("the report begins with a warning if Maelstrom's verdict differs from raftw
   assert.match(differing.stdout, /Maelstrom says that the history is not linearizable/);
   assert.match(pageText(stricter), /Maelstrom: workload is not valid\./);
   // Obsolete pages are deleted.
-  cpSync(join(maelstrom, 'history.edn'), join(lies, 'history.edn'));
-  assert.equal(report(lies).status, 0);
-  assert.ok(!existsSync(join(lies, 'counterexample.html')));
+  cpSync(join(maelstrom, 'history.edn'), join(withBadRead, 'history.edn'));
+  assert.equal(report(withBadRead).status, 0);
+  assert.ok(!existsSync(join(withBadRead, 'counterexample.html')));
 });
 
 test('a key that is lost after a kill makes a run invalid, although Maelstrom accepts it', () => {

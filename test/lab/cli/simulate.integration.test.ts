@@ -115,12 +115,12 @@ test('a single simulation writes its HTML reports and prints their paths, except
 });
 
 test('simulating several passing seeds writes only a summary page', () => {
-  const own = join(store, 'many');
-  const { status, out } = run('--seeds', '40..42', '--store', own, ...short);
+  const ownStore = join(store, 'many');
+  const { status, out } = run('--seeds', '40..42', '--store', ownStore, ...short);
   assert.equal(status, 0);
-  const page = join(own, 'simulation', 'report.html');
+  const page = join(ownStore, 'simulation', 'report.html');
   assert.ok(out.includes(`report: ${page}`), out);
-  assert.deepEqual(readdirSync(join(own, 'simulation')), ['report.html']);
+  assert.deepEqual(readdirSync(join(ownStore, 'simulation')), ['report.html']);
   const html = readFileSync(page, 'utf8');
   assert.match(html, /Simulations: seeds 40 to 42/);
   assert.match(html, /<strong>3<\/strong>seeds ran/);
@@ -130,9 +130,15 @@ test('simulating several passing seeds writes only a summary page', () => {
 });
 
 test('simulate writes HTML reports for the first ten failing seeds, and links to them from the summary', async (context) => {
-  const own = join(store, 'failing');
+  const ownStore = join(store, 'failing');
   const changes = { faultyMs: 100 };
-  const summary = new SimulationSummary({ from: 1, to: 12, isJson: false, store: own, changes });
+  const summary = new SimulationSummary({
+    from: 1,
+    to: 12,
+    isJson: false,
+    store: ownStore,
+    changes,
+  });
   const printed = context.mock.method(process.stdout, 'write', () => true);
   const counts = { steps: 1, messages: 1, elections: 0, crashes: 0, committed: 0 };
   for (let seed = 1; seed <= 12; seed++) {
@@ -155,9 +161,9 @@ test('simulate writes HTML reports for the first ten failing seeds, and links to
   const [, hint] = printed.mock.calls.map(({ arguments: [text] }) => String(text));
   assert.match(hint ?? '', /raftwright simulate --seed 1 --set faultyMs=100; /);
   const options = { hasSpecification: false, nets: allDetectors };
-  const flags = { changes, options, store: own };
+  const flags = { changes, options, store: ownStore };
   await writeSoakPages(summary, flags, ['--seeds', '1..12']);
-  const directory = join(own, 'simulation');
+  const directory = join(ownStore, 'simulation');
   const html = readFileSync(join(directory, 'report.html'), 'utf8');
   const links = [...html.matchAll(/href="(seed-\d+\/report\.html)"/g)].map(([, link = '']) => link);
   assert.equal(links.length, 10);

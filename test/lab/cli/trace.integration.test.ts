@@ -8,7 +8,7 @@ import { join } from 'node:path';
 import { after, test } from 'node:test';
 import { traceCommand } from '../../../src/lab/cli/trace-command.ts';
 import { readTrace } from '../../../src/observe/trace/index.ts';
-import { ranHere } from '../../cli/run-here.ts';
+import { runLikeProcess } from '../../cli/run-here.ts';
 import { repositoryFile } from '../../support/process.ts';
 
 const directory = mkdtempSync(join(tmpdir(), 'raftwright-trace-command-'));
@@ -18,7 +18,7 @@ function run(
   command: string,
   ...args: readonly string[]
 ): { readonly status: number | null; readonly out: string; readonly err: string } {
-  if (command === 'trace' && args.length > 0) return ranHere(traceCommand, ...args);
+  if (command === 'trace' && args.length > 0) return runLikeProcess(traceCommand, ...args);
   const { status, stdout, stderr } = spawnSync(
     process.execPath,
     [repositoryFile('bin/raftwright'), command, ...args],
@@ -30,13 +30,13 @@ function run(
 const file = (name: string): string => join(directory, name);
 
 const simulated = file('simulated.jsonl');
-const made = run('simulate', '--seed', '5', '--set', 'faultyMs=600', '--trace', simulated);
+const simulation = run('simulate', '--seed', '5', '--set', 'faultyMs=600', '--trace', simulated);
 
 test('simulate --trace writes a trace without changing the run', () => {
-  assert.equal(made.status, 0, made.err);
+  assert.equal(simulation.status, 0, simulation.err);
   const plain = run('simulate', '--seed', '5', '--set', 'faultyMs=600');
   const hashOf = (out: string): string | undefined => /^trace hash \w+$/m.exec(out)?.[0];
-  assert.equal(hashOf(made.out), hashOf(plain.out));
+  assert.equal(hashOf(simulation.out), hashOf(plain.out));
   const { about, source } = readTrace(simulated).header;
   assert.equal(source, 'simulation');
   assert.equal(about['command'], 'raftwright simulate --seed 5 --set faultyMs=600');
@@ -83,9 +83,9 @@ test('trace explain prints what a node is waiting for at a given time', () => {
   assert.match(index.out, /index 9000 is not in the log/);
   const before = run('trace', 'explain', simulated, '--node', 'n1', '--at=-1');
   assert.equal(before.out, 'n1 is not running at -1.000 ms: it has not started yet\n');
-  const nobody = run('trace', 'explain', simulated, '--node', 'n9');
-  assert.equal(nobody.status, 254);
-  assert.match(nobody.err, /no node n9 in this trace; nodes: n1/);
+  const unknownNode = run('trace', 'explain', simulated, '--node', 'n9');
+  assert.equal(unknownNode.status, 254);
+  assert.match(unknownNode.err, /no node n9 in this trace; nodes: n1/);
   assert.match(run('trace', 'explain', simulated).err, /explain requires exactly one --node/);
 });
 
@@ -104,13 +104,13 @@ test('trace show prints one line per significant event, and applies filters', ()
   for (const line of some) assert.ok(Number(line.trim().split(' ')[0]) <= 200, line);
   const crash = run('trace', 'show', simulated, '--kind', 'lose', '--kind', 'start').out;
   assert.match(crash, /n1 starts: term=0 vote=nobody last=0@0/);
-  const own = run('trace', 'show', simulated, '--node', 'n2', '--kind', 'step').out.trimEnd();
-  assert.ok(own.split('\n').every((line) => /^ *[\d.]+ {2}n2 /.test(line)));
-  const answers = run('trace', 'show', simulated, '--node', 'n2', '--kind', 'complete').out;
-  const [, operation = ''] = /\(operation (\d+)\)/.exec(answers) ?? [];
-  const asked = run('trace', 'show', simulated, '--kind', 'invoke').out;
+  const nodeSteps = run('trace', 'show', simulated, '--node', 'n2', '--kind', 'step').out.trimEnd();
+  assert.ok(nodeSteps.split('\n').every((line) => /^ *[\d.]+ {2}n2 /.test(line)));
+  const completions = run('trace', 'show', simulated, '--node', 'n2', '--kind', 'complete').out;
+  const [, operation = ''] = /\(operation (\d+)\)/.exec(completions) ?? [];
+  const invocations = run('trace', 'show', simulated, '--kind', 'invoke').out;
   assert.match(
-    asked,
+    invocations,
     new RegExp(` asks n2: .*\\(operation ${operation}\\)`),
     '--node shows its own completions',
   );
@@ -154,7 +154,7 @@ test('scenario --trace writes a trace, and trace check skips invariants if the s
 });
 
 test('trace rejects invalid flags and files that are not traces', () => {
-  const refusals: readonly (readonly [args: readonly [string, ...string[]], pattern: RegExp])[] = [
+  const cases: readonly (readonly [args: readonly [string, ...string[]], pattern: RegExp])[] = [
     [['trace'], /^Usage: raftwright trace COMMAND/],
     [['trace', 'tell', simulated], /--trace must be one of|trace must be one of show, merge/],
     [['trace', 'show'], /trace show requires at least one file/],
@@ -174,10 +174,10 @@ test('trace rejects invalid flags and files that are not traces', () => {
       ? [[['trace', 'merge', simulated, '--output', '/dev/full'], /--output file: ENOSPC/] as const]
       : []),
   ];
-  for (const [args, fault] of refusals) {
+  for (const [args, pattern] of cases) {
     const { status, err } = run(...args);
     assert.equal(status, 254, args.join(' '));
-    assert.match(err, fault);
+    assert.match(err, pattern);
   }
   assert.match(run('trace', '--help').out, /^Usage: raftwright trace COMMAND FILE/);
 });

@@ -34,11 +34,11 @@ class BrokenLogs extends LogsMachine {
     }
     if (command.kind === 'send') this.#sends++;
     const result = super.apply(command);
-    const isTime = result.kind === 'sent' && this.#sends % period === 0;
-    if (isTime && mode === 'offset-twice' && result.offset > 0) {
+    const isTriggered = result.kind === 'sent' && this.#sends % period === 0;
+    if (isTriggered && mode === 'offset-twice' && result.offset > 0) {
       return { kind: 'sent', offset: result.offset - 1 };
     }
-    if (isTime && mode === 'doubled') super.apply(command);
+    if (isTriggered && mode === 'doubled') super.apply(command);
     return result;
   }
 
@@ -56,13 +56,16 @@ type Messages = {
 };
 
 /** Applies the seeded bug to the messages that a poll returns. */
-function corruptMessages(messages: Messages, asked: { readonly [key: string]: number }): Messages {
+function corruptMessages(
+  messages: Messages,
+  requestedOffsets: { readonly [key: string]: number },
+): Messages {
   const entries = Object.entries(messages).map(([key, pairs]) => {
     switch (mode) {
       case 'lost':
         return [key, pairs.filter(([offset]) => offset % period !== 3)] as const;
       case 'late':
-        return [key, pairs.filter(([offset]) => offset > (asked[key] ?? 0))] as const;
+        return [key, pairs.filter(([offset]) => offset > (requestedOffsets[key] ?? 0))] as const;
       case 'reversed':
         return [key, [...pairs].reverse()] as const;
       default:
@@ -77,10 +80,13 @@ const handle = node.handle.bind(node);
 node.handle = (type, handler) => {
   handle(type, async (body, context) => {
     if (type !== 'poll') return await handler(body as never, context);
-    const asked = body['offsets'] as { readonly [key: string]: number };
+    const requestedOffsets = body['offsets'] as { readonly [key: string]: number };
     const reply = (await handler(body as never, context)) as Reply;
     if (reply.type !== 'poll_ok') return reply;
-    return { ...reply, msgs: corruptMessages(reply['msgs'] as Messages, asked) as never };
+    return {
+      ...reply,
+      msgs: corruptMessages(reply['msgs'] as Messages, requestedOffsets) as never,
+    };
   });
 };
 serveWorkload(

@@ -29,10 +29,10 @@ class BrokenMachine extends TransactionsMachine {
 
   override apply(transaction: Transaction): TransactionResult {
     this.#commands++;
-    const isTime = this.#commands % period === 0;
+    const isTriggered = this.#commands % period === 0;
     const earlier = this.#before;
     if (mode === 'stale') this.#before = this.snapshot();
-    if (!isTime) return super.apply(transaction);
+    if (!isTriggered) return super.apply(transaction);
     switch (mode) {
       case 'half': {
         // Reply as if the whole transaction had been applied.

@@ -15,11 +15,11 @@ let requests = 0;
 
 node.handle('add', ({ delta }) => {
   const { sum, count } = sums.get(node.id) ?? { sum: 0, count: 0 };
-  const isBadTurn = ++requests % 7 === 3;
+  const isTriggered = ++requests % 7 === 3;
   // Simulates a retry after a lost reply.
-  const times = mode === 'twice' && isBadTurn ? 2 : mode === 'forgets' && isBadTurn ? 0 : 1;
+  const times = mode === 'twice' && isTriggered ? 2 : mode === 'forgets' && isTriggered ? 0 : 1;
   sums.set(node.id, { sum: sum + times * Number(delta), count: count + 1 });
-  if (mode === 'phantom' && isBadTurn) throw new RpcError(11, 'try again later');
+  if (mode === 'phantom' && isTriggered) throw new RpcError(11, 'try again later');
   return { type: 'add_ok', ...(mode === 'extra-key' ? { value: 1 } : {}) };
 });
 node.handle('read', () => {
@@ -27,8 +27,8 @@ node.handle('read', () => {
   if (mode === 'boasts') return { type: 'read_ok', value: value + 1_000_000 };
   return { type: 'read_ok', value: mode === 'text' ? `${value}` : value };
 });
-node.handle('gossip', ({ sums: heard }) => {
-  for (const [name, of] of Object.entries(heard as object)) {
+node.handle('gossip', ({ sums: received }) => {
+  for (const [name, of] of Object.entries(received as object)) {
     if (of.count > (sums.get(name)?.count ?? 0)) sums.set(name, of);
   }
 });

@@ -20,11 +20,11 @@ function sendToPeers(what: readonly Json[]): void {
 }
 
 function add(element: Json): void {
-  const isBadTurn = ++requests % 7 === 3;
+  const isTriggered = ++requests % 7 === 3;
   // The dropped element is still acknowledged.
-  if (mode === 'deaf' && isBadTurn) return;
+  if (mode === 'deaf' && isTriggered) return;
   elements.set(canonicalJson(element), element);
-  if (mode === 'phantom' && isBadTurn) throw new RpcError(11, 'try again later');
+  if (mode === 'phantom' && isTriggered) throw new RpcError(11, 'try again later');
   // The element is sent only once, so a partitioned node never receives it.
   if (mode === 'drops') sendToPeers([element]);
 }
@@ -55,8 +55,8 @@ node.handle('read', () => {
     ? { type: 'read_ok', messages: all() }
     : { type: 'read_ok', value: all() };
 });
-node.handle('gossip', ({ elements: heard }) => {
-  for (const element of heard as readonly Json[]) elements.set(canonicalJson(element), element);
+node.handle('gossip', ({ elements: received }) => {
+  for (const element of received as readonly Json[]) elements.set(canonicalJson(element), element);
 });
 node.onInit(() => {
   if (mode !== 'drops') setInterval(() => sendToPeers([...elements.values()]), 50).unref();

@@ -36,7 +36,7 @@ const isOnDisk = ['durable', 'lazy', 'locked'].includes(mode);
 const node = new MaelstromNode();
 let values = new Map<Json | undefined, Json>();
 /** The values as of `staleMs` ago. */
-const past = new Map<Json | undefined, Json>();
+const staleValues = new Map<Json | undefined, Json>();
 
 node.onInit(() => {
   process.stderr.write(`pid ${process.pid}\n`);
@@ -48,7 +48,7 @@ node.onInit(() => {
 
 function set(key: Json | undefined, value: Json): void {
   values.set(key, value);
-  if (mode === 'stale') setTimeout(() => past.set(key, value), staleMs);
+  if (mode === 'stale') setTimeout(() => staleValues.set(key, value), staleMs);
   if (!isOnDisk) return;
   const text = JSON.stringify([...values]);
   if (mode === 'lazy') setTimeout(() => save(text), lazyMs);
@@ -72,7 +72,7 @@ for (const type of ['read', 'write', 'cas']) {
   });
 }
 node.handle('my_read', ({ key }) => {
-  const value = (mode === 'stale' ? past : values).get(key);
+  const value = (mode === 'stale' ? staleValues : values).get(key);
   if (value === undefined) throw new RpcError(20, 'absent');
   return { type: 'read_ok', value };
 });

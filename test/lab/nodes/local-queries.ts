@@ -9,21 +9,21 @@ import type { AnyWorkload } from '../../../src/maelstrom/workload.ts';
 import { workloads } from '../../../src/maelstrom/workloads/index.ts';
 import { MemoryStore } from '../../../src/persistence/memory.ts';
 
-const right = workloads.find(({ name }) => name === process.argv[2]);
-if (right === undefined) throw new Error(`unknown workload "${process.argv[2]}"`);
-let machine = right.machine.create();
+const correct = workloads.find(({ name }) => name === process.argv[2]);
+if (correct === undefined) throw new Error(`unknown workload "${process.argv[2]}"`);
+let machine = correct.machine.create();
 
-const wrong: AnyWorkload = {
-  ...right,
+const broken: AnyWorkload = {
+  ...correct,
   requests: Object.fromEntries(
-    Object.entries(right.requests).map(([type, request]) => [
+    Object.entries(correct.requests).map(([type, request]) => [
       type,
       {
         ...request,
         toOperation(body) {
-          const asked = request.toOperation(body);
-          if (asked.kind !== 'query') return asked;
-          return { kind: 'nothing', reply: request.toReply(machine.query(asked.query), body) };
+          const operation = request.toOperation(body);
+          if (operation.kind !== 'query') return operation;
+          return { kind: 'nothing', reply: request.toReply(machine.query(operation.query), body) };
         },
       },
     ]),
@@ -31,7 +31,7 @@ const wrong: AnyWorkload = {
 };
 
 const node = new MaelstromNode();
-serveWorkload(node, wrong, {
+serveWorkload(node, broken, {
   createStore: () => new MemoryStore(),
   seed: 1,
   observer: {

@@ -10,7 +10,7 @@ const [mode] = process.argv.slice(2);
 let id = '';
 let count = 0;
 
-function answer(body: { readonly [field: string]: unknown }): object {
+function handle(body: { readonly [field: string]: unknown }): object {
   count++;
   switch (body['type']) {
     case 'init':
@@ -36,6 +36,6 @@ function answer(body: { readonly [field: string]: unknown }): object {
 
 for await (const line of createInterface({ input: process.stdin })) {
   const { src, dest, body } = JSON.parse(line);
-  const reply = { ...answer(body), in_reply_to: body.msg_id };
+  const reply = { ...handle(body), in_reply_to: body.msg_id };
   process.stdout.write(`${JSON.stringify({ src: dest, dest: src, body: reply })}\n`);
 }

@@ -19,12 +19,12 @@ interface Message {
   };
 }
 
-const moment = new Int32Array(new SharedArrayBuffer(4));
+const sleepCell = new Int32Array(new SharedArrayBuffer(4));
 const heard: string[] = [];
 const lines: string[] = [];
 process.stderr.write('here I am\n');
 
-function answer({ src, dest, body }: Message, reply: object): void {
+function sendReply({ src, dest, body }: Message, reply: object): void {
   const line = { src: dest, dest: src, body: { ...reply, in_reply_to: body.msg_id } };
   writeSync(1, `${JSON.stringify(line)}\n`);
 }
@@ -35,15 +35,21 @@ createInterface({ input: process.stdin }).on('line', (line) => {
   heard.push(type);
   lines.push(line);
   if (type === 'init') {
-    while (existsSync(process.env['SILENT_WHILE'] ?? '')) Atomics.wait(moment, 0, 0, 10);
-    answer(message, { type: 'init_ok' });
+    while (existsSync(process.env['SILENT_WHILE'] ?? '')) Atomics.wait(sleepCell, 0, 0, 10);
+    sendReply(message, { type: 'init_ok' });
   }
-  if (type === 'echo') answer(message, { type: 'echo_ok', text });
+  if (type === 'echo') sendReply(message, { type: 'echo_ok', text });
   if (type === 'print') writeSync(1, text);
   if (type === 'print' && file !== undefined) writeFileSync(file, '');
-  if (type === 'lines') answer(message, { type: 'lines_ok', lines });
+  if (type === 'lines') sendReply(message, { type: 'lines_ok', lines });
   if (type === 'who') {
     const run = process.env['RAFTWRIGHT_RUN'];
-    answer(message, { type: 'who_ok', pid: process.pid, args: process.argv.slice(2), run, heard });
+    sendReply(message, {
+      type: 'who_ok',
+      pid: process.pid,
+      args: process.argv.slice(2),
+      run,
+      heard,
+    });
   }
 });

@@ -44,7 +44,7 @@ interface Line {
 const settings = { ...defaultSettings, snapshotEntries: 20, trailingEntries: 5 };
 
 /** Starts and initializes a cluster, which stops when the test ends. */
-export async function startLive(t: TestContext, size = 3): Promise<LiveCluster> {
+export async function startLiveCluster(t: TestContext, size = 3): Promise<LiveCluster> {
   const directory = await mkdtemp(join(tmpdir(), 'raftwright-metrics-'));
   const names = Array.from({ length: size }, (_, position) => `n${position}`);
   const inputs = new Map<string, PassThrough>();
@@ -130,7 +130,7 @@ export async function startLive(t: TestContext, size = 3): Promise<LiveCluster> 
 }
 
 /** Sends enough write, read and cas requests to every node that each takes a snapshot. */
-export async function useAll({ names, ask }: LiveCluster): Promise<void> {
+export async function runLoad({ names, ask }: LiveCluster): Promise<void> {
   for (let round = 0; round < 15; round++) {
     await Promise.all(
       names.flatMap((_, node) => [

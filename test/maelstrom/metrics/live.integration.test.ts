@@ -9,7 +9,7 @@ import { test } from 'node:test';
 import { setTimeout } from 'node:timers/promises';
 import { freePort } from '../../../src/lab/run/harness/free-ports.ts';
 import { Child, hangMs } from '../../support/process.ts';
-import { startLive, useAll } from './live-cluster.ts';
+import { runLoad, startLiveCluster } from './live-cluster.ts';
 
 /** The metric names that are part of the public interface. */
 const names = `
@@ -47,16 +47,16 @@ const names = `
 const openMetrics = 'application/openmetrics-text;version=1.0.0';
 
 /** Skips a test if `tool`, which comes from Debian's `prometheus` package, is not installed. */
-function without(tool: string): { readonly skip: string | false } {
-  const isThere = spawnSync(tool, ['--version']).status === 0;
-  return { skip: isThere ? false : `${tool} is not installed: run make tools` };
+function requiresTool(tool: string): { readonly skip: string | false } {
+  const isInstalled = spawnSync(tool, ['--version']).status === 0;
+  return { skip: isInstalled ? false : `${tool} is not installed: run make tools` };
 }
 
 test('every public metric has samples in a running cluster, in both exposition formats', {
   timeout: hangMs,
 }, async (t) => {
-  const cluster = await startLive(t);
-  await useAll(cluster);
+  const cluster = await startLiveCluster(t);
+  await runLoad(cluster);
   for (const [accept, type] of [
     ['text/plain', /^text\/plain; version=0\.0\.4;/],
     [openMetrics, /^application\/openmetrics-text; version=1\.0\.0;/],
@@ -82,8 +82,8 @@ test('every public metric has samples in a running cluster, in both exposition f
 });
 
 test('the bytes that a node counts as sent match the bytes that its peer counts as received', async (t) => {
-  const cluster = await startLive(t, 2);
-  await useAll(cluster);
+  const cluster = await startLiveCluster(t, 2);
+  await runLoad(cluster);
   const value = (text: string, name: string): number =>
     Number(new RegExp(`^${name}\\S* (\\d+)$`, 'm').exec(text)?.[1]);
   const before = (await cluster.scrape(0)).text;
@@ -101,9 +101,9 @@ test('the bytes that a node counts as sent match the bytes that its peer counts 
   assert.ok(received > 10_000, `${received} bytes`);
 });
 
-test("a node's metrics pass promtool", without('promtool'), async (t) => {
-  const cluster = await startLive(t);
-  await useAll(cluster);
+test("a node's metrics pass promtool", requiresTool('promtool'), async (t) => {
+  const cluster = await startLiveCluster(t);
+  await runLoad(cluster);
   for (const node of cluster.names.keys()) {
     const { text } = await cluster.scrape(node);
     const options = { input: text, encoding: 'utf8', timeout: hangMs } as const;
@@ -112,9 +112,9 @@ test("a node's metrics pass promtool", without('promtool'), async (t) => {
   }
 });
 
-test('Prometheus scrapes a node, including exemplars', without('prometheus'), async (t) => {
-  const cluster = await startLive(t);
-  await useAll(cluster);
+test('Prometheus scrapes a node, including exemplars', requiresTool('prometheus'), async (t) => {
+  const cluster = await startLiveCluster(t);
+  await runLoad(cluster);
   const directory = await mkdtemp(join(tmpdir(), 'raftwright-prometheus-'));
   const config = join(directory, 'prometheus.yml');
   const targets = cluster.ports.map((port) => `127.0.0.1:${port}`);
@@ -137,14 +137,14 @@ test('Prometheus scrapes a node, including exemplars', without('prometheus'), as
     await prometheus.ended;
     await rm(directory, { recursive: true, force: true });
   });
-  const ask = async (path: string): Promise<unknown> => {
+  const queryApi = async (path: string): Promise<unknown> => {
     const signal = AbortSignal.timeout(hangMs);
     const response = await fetch(`http://${address}/api/v1/${path}`, { signal }).catch(() => null);
     const answer = (await response?.json().catch(() => null)) as { readonly data?: unknown } | null;
     return answer?.data ?? null;
   };
   await until(async () => {
-    const data = (await ask('targets')) as { activeTargets: { health: string }[] } | null;
+    const data = (await queryApi('targets')) as { activeTargets: { health: string }[] } | null;
     const up = data?.activeTargets.filter(({ health }) => health === 'up') ?? [];
     return up.length === 3 ? up : null;
   });
@@ -152,7 +152,7 @@ test('Prometheus scrapes a node, including exemplars', without('prometheus'), as
   const now = (performance.timeOrigin + performance.now()) / 1000;
   const query = `query_exemplars?query=raft_commit_duration_seconds_bucket&start=${now - 600}&end=${now + 600}`;
   const found = await until(async () => {
-    const data = (await ask(query)) as { exemplars: { labels: object }[] }[] | null;
+    const data = (await queryApi(query)) as { exemplars: { labels: object }[] }[] | null;
     return data !== null && data.length > 0 ? data : null;
   });
   assert.match(JSON.stringify(found[0]?.exemplars[0]?.labels), /^\{"log_index":"\d+"\}$/);

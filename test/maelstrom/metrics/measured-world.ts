@@ -11,21 +11,21 @@ import {
 } from '../../replica/replica-cluster.ts';
 import { Scrape } from './scrape.ts';
 
-export interface MeasuredWorld extends ReplicaCluster {
+export interface MeasuredCluster extends ReplicaCluster {
   /** Scrapes a member. */
   scrape(member: Member): Scrape;
 }
 
 /** A cluster that has a leader. */
-export async function measured(
+export async function startMeasuredCluster(
   size: number,
   options: Omit<ReplicaClusterOptions, 'observer'> = {},
-): Promise<MeasuredWorld> {
+): Promise<MeasuredCluster> {
   const nodes = new Map<string, { readonly registry: Registry; readonly metrics: RaftMetrics }>();
-  let world: ReplicaCluster | null = null;
+  let cluster: ReplicaCluster | null = null;
   // The cluster creates its own clock. Until that clock exists, report time 0, which only affects startup.
-  const clock: Pick<Clock, 'now'> = { now: () => world?.clock.now() ?? 0 };
-  world = await start(size, {
+  const clock: Pick<Clock, 'now'> = { now: () => cluster?.clock.now() ?? 0 };
+  cluster = await start(size, {
     ...options,
     observer: (id) => {
       const registry = new Registry();
@@ -34,8 +34,8 @@ export async function measured(
       return metrics.observer;
     },
   });
-  for (const { id, replica } of world.members) nodes.get(id)?.metrics.attach(replica);
-  await world.clock.advance(1500);
+  for (const { id, replica } of cluster.members) nodes.get(id)?.metrics.attach(replica);
+  await cluster.clock.advance(1500);
   const scrape = ({ id }: Member): Scrape => new Scrape(nodes.get(id)?.registry ?? new Registry());
-  return Object.assign(world, { scrape });
+  return Object.assign(cluster, { scrape });
 }

@@ -14,36 +14,40 @@ async function sampledCluster(settings = defaultSettings) {
   const samples = new Map<string, NodeSample[]>();
   const latency = { meanMs: 3, distribution: 'constant' } as const;
   const cluster = await VirtualCluster.start(3, latency, 5, (name, clock) => {
-    const own: NodeSample[] = [];
-    samples.set(name, own);
-    const sampler = new Sampler({ clock, startedMs: 123, onSample: (sample) => own.push(sample) });
+    const nodeSamples: NodeSample[] = [];
+    samples.set(name, nodeSamples);
+    const sampler = new Sampler({
+      clock,
+      startedMs: 123,
+      onSample: (sample) => nodeSamples.push(sample),
+    });
     return { settings, observer: sampler.workload };
   });
   const latest = (node: string): NodeSample => samples.get(node)?.at(-1) ?? assert.fail(node);
-  const story = (): string =>
+  const eventSummary = (): string =>
     eventsOf(samples, 0)
       .map(({ text }) => text)
       .join('\n');
-  return { cluster, samples, latest, story };
+  return { cluster, samples, latest, story: eventSummary };
 }
 
 test('metric samples are taken twice a second, aligned to the wall clock, and can be parsed back', async () => {
   const { samples } = await sampledCluster();
-  for (const own of samples.values()) {
-    const times = own.filter(({ reason }) => reason === undefined).map(({ atMs }) => atMs);
+  for (const nodeSamples of samples.values()) {
+    const times = nodeSamples.filter(({ reason }) => reason === undefined).map(({ atMs }) => atMs);
     assert.deepEqual(times, [502, 1002, 1502, 2002, 2502, 3002]);
     assert.deepEqual(
-      own.map((sample) => parseSample(JSON.stringify(sample))),
-      own,
+      nodeSamples.map((sample) => parseSample(JSON.stringify(sample))),
+      nodeSamples,
     );
   }
 });
 
 test("metric samples show that an isolated leader's uncommitted entries are later overwritten", async () => {
-  const { cluster, latest, story } = await sampledCluster();
+  const { cluster, latest, story: eventSummary } = await sampledCluster();
   const old = cluster.leader;
   const { term, lastIndex } = latest(old);
-  cluster.cutOff(old);
+  cluster.isolate(old);
   for (let value = 0; value < 4; value++) void cluster.write(old, 1, value);
   await cluster.clock.advance(3000);
   const { leader } = cluster;
@@ -59,32 +63,35 @@ test("metric samples show that an isolated leader's uncommitted entries are late
     `${leader} was elected in term ${latest(leader).term}, after \\d{3} ms without a leader`,
     `4 uncommitted entries of ${old} were replaced, from index ${lastIndex + 1}\\.`,
   ]) {
-    assert.match(story(), new RegExp(sentence));
+    assert.match(eventSummary(), new RegExp(sentence));
   }
 });
 
 test('the event summary built from metric samples reports when a snapshot replaces a log', async () => {
   const settings = { ...defaultSettings, snapshotEntries: 10, trailingEntries: 1 };
-  const { cluster, latest, story } = await sampledCluster(settings);
-  const [away = ''] = cluster.followers;
-  cluster.cutOff(away);
+  const { cluster, latest, story: eventSummary } = await sampledCluster(settings);
+  const [isolated = ''] = cluster.followers;
+  cluster.isolate(isolated);
   await cluster.clock.advance(3000);
   for (let value = 0; value < 30; value++) void cluster.write(cluster.leader, 1, value);
   await cluster.clock.advance(3000);
   cluster.heal();
   await cluster.clock.advance(5000);
-  assert.match(story(), new RegExp(`snapshot up to index \\d+ replaced the log of ${away}`));
-  assert.equal(latest(away).commitIndex, latest(cluster.leader).commitIndex);
+  assert.match(
+    eventSummary(),
+    new RegExp(`snapshot up to index \\d+ replaced the log of ${isolated}`),
+  );
+  assert.equal(latest(isolated).commitIndex, latest(cluster.leader).commitIndex);
 });
 
 test('metric samples count replies by outcome, and show that a commit takes one round trip', async () => {
   const { cluster, latest } = await sampledCluster();
   const { leader } = cluster;
   const before = latest(leader).commits;
-  await cluster.answer(leader, { type: 'read', key: 1 });
-  await cluster.answer(leader, { type: 'write', key: 1, value: 1 });
-  await cluster.answer(leader, { type: 'cas', key: 1, from: 7, to: 8 });
-  await cluster.answer(leader, { type: 'write' });
+  await cluster.askAndWait(leader, { type: 'read', key: 1 });
+  await cluster.askAndWait(leader, { type: 'write', key: 1, value: 1 });
+  await cluster.askAndWait(leader, { type: 'cas', key: 1, from: 7, to: 8 });
+  await cluster.askAndWait(leader, { type: 'write' });
   const counts = ['ok', 'no', 'fail', 'info'].map((outcome) =>
     countReplies(latest(leader), outcome),
   );

@@ -20,7 +20,7 @@ export class Scrape {
   }
 
   /** The count and sum of a histogram's observations. */
-  seen(name: string, labels: Labels = {}): { readonly count: number; readonly sum: number } {
+  histogram(name: string, labels: Labels = {}): { readonly count: number; readonly sum: number } {
     const family = this.#family(name);
     if (family.type !== 'histogram') throw new Error(`${name} is not a histogram`);
     const found = family.samples.find((sample) => isLabelled(family, sample.labels, labels));
@@ -41,9 +41,9 @@ export class Scrape {
   }
 }
 
-function isLabelled(family: CollectedFamily, values: readonly string[], wanted: Labels): boolean {
-  const names = Object.keys(wanted);
+function isLabelled(family: CollectedFamily, values: readonly string[], expected: Labels): boolean {
+  const names = Object.keys(expected);
   const missing = names.filter((name) => !family.labels.includes(name));
   if (missing.length > 0) throw new Error(`${family.name} has no label ${missing.join(', ')}`);
-  return names.every((name) => values[family.labels.indexOf(name)] === wanted[name]);
+  return names.every((name) => values[family.labels.indexOf(name)] === expected[name]);
 }

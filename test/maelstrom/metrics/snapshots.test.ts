@@ -4,7 +4,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { defaultSettings } from '../../../src/raft/index.ts';
 import { add, leaderAndFollower, SumMemoryStore, submit } from '../../replica/replica-cluster.ts';
-import { type MeasuredWorld, measured } from './measured-world.ts';
+import { type MeasuredCluster, startMeasuredCluster } from './measured-world.ts';
 
 const settings = {
   ...defaultSettings,
@@ -14,30 +14,30 @@ const settings = {
 };
 
 /** A cluster in which a follower is so far behind that it needs a snapshot, and none is in flight. */
-async function farBehind(
-  options: Parameters<typeof measured>[1] = {},
-): Promise<{ world: MeasuredWorld } & ReturnType<typeof leaderAndFollower>> {
-  const world = await measured(3, { settings, ...options });
-  const { leader, follower } = leaderAndFollower(world);
-  world.lose = ({ from, to }) => from === follower.id || to === follower.id;
-  for (let i = 0; i < 60; i++) await submit(world, leader, add(1), 20);
-  return { world, leader, follower };
+async function startWithLaggingFollower(
+  options: Parameters<typeof startMeasuredCluster>[1] = {},
+): Promise<{ cluster: MeasuredCluster } & ReturnType<typeof leaderAndFollower>> {
+  const cluster = await startMeasuredCluster(3, { settings, ...options });
+  const { leader, follower } = leaderAndFollower(cluster);
+  cluster.shouldDrop = ({ from, to }) => from === follower.id || to === follower.id;
+  for (let i = 0; i < 60; i++) await submit(cluster, leader, add(1), 20);
+  return { cluster, leader, follower };
 }
 
 test('metrics: a node without a snapshot reports snapshot index 0 and no size', async () => {
-  const world = await measured(3);
-  const scrape = world.scrape(leaderAndFollower(world).leader);
+  const cluster = await startMeasuredCluster(3);
+  const scrape = cluster.scrape(leaderAndFollower(cluster).leader);
   assert.equal(scrape.value('raft_snapshot_last_index'), 0);
   assert.equal(scrape.value('raft_snapshot_size_bytes'), undefined);
 });
 
 test('metrics: taking a snapshot records its index, size and duration, and the log compaction', async () => {
-  const { world, leader } = await farBehind();
-  const scrape = world.scrape(leader);
+  const { cluster, leader } = await startWithLaggingFollower();
+  const scrape = cluster.scrape(leader);
   const last = scrape.value('raft_snapshot_last_index') ?? 0;
   assert.ok(last >= 60);
   assert.ok((scrape.value('raft_snapshot_size_bytes') ?? 0) > 0);
-  assert.ok(scrape.seen('raft_snapshot_create_duration_seconds').count >= 3);
+  assert.ok(scrape.histogram('raft_snapshot_create_duration_seconds').count >= 3);
   assert.equal(scrape.value('raft_log_compacted_entries_total'), last - settings.trailingEntries);
   assert.equal(scrape.value('raft_first_log_index'), last - settings.trailingEntries + 1);
   assert.equal(
@@ -48,31 +48,31 @@ test('metrics: taking a snapshot records its index, size and duration, and the l
 });
 
 test('metrics: an installed snapshot is counted on both the sender and the receiver', async () => {
-  const { world, leader, follower } = await farBehind();
+  const { cluster, leader, follower } = await startWithLaggingFollower();
   const peer = follower.id;
   const abandoned = (): number | undefined =>
-    world.scrape(leader).value('raft_snapshots_sent_total', { peer, result: 'abandoned' });
+    cluster.scrape(leader).value('raft_snapshots_sent_total', { peer, result: 'abandoned' });
   // Count the snapshot transfers that were already abandoned because a newer snapshot replaced them.
   const before = abandoned();
-  world.lose = () => false;
+  cluster.shouldDrop = () => false;
   const state = (): number | undefined =>
-    world.scrape(leader).value('raft_peer_state', { peer, state: 'snapshot' });
-  for (let i = 0; i < 200 && state() !== 1; i++) await world.clock.advance(1);
+    cluster.scrape(leader).value('raft_peer_state', { peer, state: 'snapshot' });
+  for (let i = 0; i < 200 && state() !== 1; i++) await cluster.clock.advance(1);
   assert.equal(state(), 1, 'the peer state is "snapshot" during the transfer');
-  await world.clock.advance(2000);
-  const sent = world.scrape(leader);
+  await cluster.clock.advance(2000);
+  const sent = cluster.scrape(leader);
   assert.equal(sent.value('raft_snapshots_sent_total', { peer, result: 'installed' }), 1);
   assert.equal(abandoned(), before);
-  const scrape = world.scrape(follower);
+  const scrape = cluster.scrape(follower);
   const installed = (result: string) => scrape.value('raft_snapshots_installed_total', { result });
   assert.equal(installed('installed'), 1);
   assert.equal(installed('abandoned'), 0);
-  const { count, sum } = scrape.seen('raft_snapshot_install_duration_seconds');
+  const { count, sum } = scrape.histogram('raft_snapshot_install_duration_seconds');
   assert.equal(count, 1);
-  const parts = Math.ceil((scrape.value('raft_snapshot_size_bytes') ?? 0) / 8);
+  const chunks = Math.ceil((scrape.value('raft_snapshot_size_bytes') ?? 0) / 8);
   assert.ok(
-    parts > 3 && sum >= (parts - 1) * 0.002,
-    `${parts} chunks took ${sum} s; expected one round trip each`,
+    chunks > 3 && sum >= (chunks - 1) * 0.002,
+    `${chunks} chunks took ${sum} s; expected one round trip each`,
   );
   assert.equal(
     scrape.value('raft_snapshot_last_index'),
@@ -84,29 +84,29 @@ test('metrics: an installed snapshot is counted on both the sender and the recei
 });
 
 test('metrics: both sides count a snapshot as abandoned if the leader is isolated mid-transfer', async () => {
-  const { world, leader, follower } = await farBehind();
+  const { cluster, leader, follower } = await startWithLaggingFollower();
   const peer = follower.id;
   const sent = (result: string): number =>
-    world.scrape(leader).value('raft_snapshots_sent_total', { peer, result }) ?? 0;
+    cluster.scrape(leader).value('raft_snapshots_sent_total', { peer, result }) ?? 0;
   const before = sent('abandoned');
-  world.lose = () => false;
-  const sentBefore = world.sent.length;
-  const parts = (): number =>
-    world.sent.slice(sentBefore).filter(({ kind }) => kind === 'snapshotRequest').length;
-  for (let i = 0; i < 500 && parts() < 3; i++) await world.clock.advance(1);
-  assert.ok(parts() >= 3);
-  world.lose = ({ from, to }) => from === leader.id || to === leader.id;
-  await world.clock.advance(5000);
+  cluster.shouldDrop = () => false;
+  const sentBefore = cluster.sent.length;
+  const chunks = (): number =>
+    cluster.sent.slice(sentBefore).filter(({ kind }) => kind === 'snapshotRequest').length;
+  for (let i = 0; i < 500 && chunks() < 3; i++) await cluster.clock.advance(1);
+  assert.ok(chunks() >= 3);
+  cluster.shouldDrop = ({ from, to }) => from === leader.id || to === leader.id;
+  await cluster.clock.advance(5000);
   assert.equal(sent('abandoned') - before, 1);
   assert.equal(sent('installed'), 0);
   const result = (name: string) =>
-    world.scrape(follower).value('raft_snapshots_installed_total', { result: name });
+    cluster.scrape(follower).value('raft_snapshots_installed_total', { result: name });
   assert.equal(result('abandoned'), 1);
   assert.equal(result('installed'), 1, "the next leader's snapshot is installed");
 });
 
 test('metrics: a received snapshot that the store has lost counts as failed', async () => {
-  const { world, follower } = await farBehind({
+  const { cluster, follower } = await startWithLaggingFollower({
     store: () => {
       const store = new SumMemoryStore();
       const read = store.readSnapshot.bind(store);
@@ -115,11 +115,11 @@ test('metrics: a received snapshot that the store has lost counts as failed', as
       return store;
     },
   });
-  world.lose = () => false;
-  await world.clock.advance(2000);
-  const scrape = world.scrape(follower);
+  cluster.shouldDrop = () => false;
+  await cluster.clock.advance(2000);
+  const scrape = cluster.scrape(follower);
   assert.equal(scrape.value('raft_snapshots_installed_total', { result: 'failed' }), 1);
-  assert.equal(scrape.seen('raft_snapshot_install_duration_seconds').count, 0);
+  assert.equal(scrape.histogram('raft_snapshot_install_duration_seconds').count, 0);
 });
 
 test('metrics: a node that starts from a snapshot reports its size', async () => {
@@ -129,10 +129,10 @@ test('metrics: a node that starts from a snapshot reports its size', async () =>
     stores.set(id, kept);
     return kept;
   };
-  const { world, leader } = await farBehind({ store });
-  const before = world.scrape(leader);
-  for (const { replica } of world.members) replica.stop();
-  const again = await measured(3, { settings, store });
+  const { cluster, leader } = await startWithLaggingFollower({ store });
+  const before = cluster.scrape(leader);
+  for (const { replica } of cluster.members) replica.stop();
+  const again = await startMeasuredCluster(3, { settings, store });
   const same = again.members.find(({ id }) => id === leader.id);
   assert.ok(same !== undefined);
   const scrape = again.scrape(same);

@@ -21,7 +21,7 @@ const numbers = (values: readonly unknown[]): number[] =>
   values.map(Number).sort((left, right) => left - right);
 
 async function read(cluster: VirtualCluster, body: Body, field: string): Promise<Json> {
-  return (await cluster.answer(cluster.leader, body))[field] ?? null;
+  return (await cluster.askAndWait(cluster.leader, body))[field] ?? null;
 }
 
 const cases: readonly Case[] = [
@@ -85,17 +85,17 @@ for (const { name, request, check } of cases) {
       observer: { onStart: (_replica, _machine, started) => void sessions.set(node, started) },
     }));
     const { leader, followers } = cluster;
-    const asked = positions.map((position) => {
+    const pending = positions.map((position) => {
       const at = followers[position % followers.length] ?? '';
       return cluster.ask(at, request(position));
     });
     // The leader and some followers have the entries, but no node learns that they are committed.
     await cluster.clock.advance(1.2);
-    cluster.cutOff(leader);
+    cluster.isolate(leader);
     await cluster.clock.advance(3000);
     cluster.heal();
     await cluster.clock.advance(1000);
-    const replies = (await Promise.all(asked)).map(({ body }) => body);
+    const replies = (await Promise.all(pending)).map(({ body }) => body);
     for (const reply of replies) assert.match(String(reply?.type), /_ok$/, JSON.stringify(reply));
     const repeated = [...sessions.values()].map(({ repeatedCommands }) => repeatedCommands);
     assert.ok(Math.max(...repeated) > 0, 'at least one command was deduplicated');
@@ -112,9 +112,9 @@ test('a node without a leader returns a definite error for every kind of read an
   ] as const) {
     const cluster = await startWorkload(name);
     const [node = ''] = cluster.followers;
-    cluster.cutOff(node);
+    cluster.isolate(node);
     await cluster.clock.advance(3000);
-    const reply = await cluster.answer(node, body as unknown as Body);
+    const reply = await cluster.askAndWait(node, body as unknown as Body);
     assert.deepEqual([reply.type, reply['code']], ['error', 11], name);
   }
 });
@@ -127,10 +127,10 @@ test('a node without a leader retries a request until shortly before the client 
   ] as const) {
     const cluster = await startWorkload(name);
     const [node = ''] = cluster.followers;
-    cluster.cutOff(node);
-    const asked = cluster.ask(node, body as unknown as Body);
+    cluster.isolate(node);
+    const pending = cluster.ask(node, body as unknown as Body);
     await cluster.clock.advance(5000);
-    const { tookMs } = await asked;
+    const { tookMs } = await pending;
     assert.ok(tookMs >= 0.9 * waitMs && tookMs < waitMs, `${name}: ${tookMs} ms`);
   }
 });
@@ -142,16 +142,16 @@ test('echo and topology requests succeed on an isolated node', async () => {
   ] as const) {
     const cluster = await startWorkload(name);
     const [node = ''] = cluster.followers;
-    cluster.cutOff(node);
+    cluster.isolate(node);
     await cluster.clock.advance(3000);
-    assert.equal((await cluster.answer(node, body as unknown as Body)).type, type);
+    assert.equal((await cluster.askAndWait(node, body as unknown as Body)).type, type);
   }
 });
 
 test('a write with an unknown outcome gets an indefinite error', async () => {
   const cluster = await startWorkload('kafka');
   const { leader } = cluster;
-  cluster.cutOff(leader);
-  const reply = await cluster.answer(leader, { type: 'send', key: 'a', msg: 1 });
+  cluster.isolate(leader);
+  const reply = await cluster.askAndWait(leader, { type: 'send', key: 'a', msg: 1 });
   assert.deepEqual([reply.type, reply['code']], ['error', 0]);
 });

@@ -16,7 +16,7 @@ async function expectReplies(
   const cluster = await startWorkload(name);
   for (const [position, [request, reply]] of exchanges.entries()) {
     const node = cluster.names[position % 3] ?? '';
-    assert.deepEqual(await cluster.answer(node, request), reply, stringifyJson(request));
+    assert.deepEqual(await cluster.askAndWait(node, request), reply, stringifyJson(request));
   }
   return cluster;
 }
@@ -65,14 +65,14 @@ test('broadcast: every node returns a message sent to any node, regardless of th
 
 test('broadcast: a message without msg_id takes effect and is not answered', async () => {
   const cluster = await startWorkload('broadcast');
-  const before = cluster.linesTo('c0');
+  const before = cluster.messagesTo('c0');
   for (const [position, name] of cluster.names.entries()) {
     cluster.sendOneWay(name, { type: 'broadcast', message: position });
     await cluster.clock.advance(200);
   }
-  const { messages } = await cluster.answer('n1', { type: 'read' });
+  const { messages } = await cluster.askAndWait('n1', { type: 'read' });
   assert.deepEqual(messages, [0, 1, 2]);
-  assert.equal(cluster.linesTo('c0'), before);
+  assert.equal(cluster.messagesTo('c0'), before);
 });
 
 test('g-counter: deltas are summed, and negative deltas are rejected', async () => {
@@ -81,10 +81,10 @@ test('g-counter: deltas are summed, and negative deltas are rejected', async () 
     [{ type: 'add', delta: 0 }, { type: 'add_ok' }],
     [{ type: 'read' }, { type: 'read_ok', value: 5 }],
   ]);
-  const refused = await cluster.answer('n0', { type: 'add', delta: -1 });
+  const refused = await cluster.askAndWait('n0', { type: 'add', delta: -1 });
   assert.deepEqual([refused.type, refused['code']], ['error', 12]);
   assert.match(String(refused['text']), /^delta/);
-  assert.equal((await cluster.answer('n0', { type: 'read' }))['value'], 5);
+  assert.equal((await cluster.askAndWait('n0', { type: 'read' }))['value'], 5);
 });
 
 test('pn-counter: deltas may be negative, and an overflow gets a definite error', async () => {
@@ -93,9 +93,9 @@ test('pn-counter: deltas may be negative, and an overflow gets a definite error'
     [{ type: 'add', delta: -12 }, { type: 'add_ok' }],
     [{ type: 'read' }, { type: 'read_ok', value: -7 }],
   ]);
-  const refused = await cluster.answer('n0', { type: 'add', delta: Number.MIN_SAFE_INTEGER });
+  const refused = await cluster.askAndWait('n0', { type: 'add', delta: Number.MIN_SAFE_INTEGER });
   assert.deepEqual([refused.type, refused['code']], ['error', 22], 'a definite error');
-  assert.equal((await cluster.answer('n1', { type: 'read' }))['value'], -7);
+  assert.equal((await cluster.askAndWait('n1', { type: 'read' }))['value'], -7);
 });
 
 test('integer fields accept any notation, and are never rounded', async () => {
@@ -108,10 +108,10 @@ test('integer fields accept any notation, and are never rounded', async () => {
     [{ type: 'read' }, { type: 'read_ok', value: 198 }],
   ]);
   for (const text of ['1.5', '9007199254740992.0', '9007199254740990.5', '1e400', '1e-400']) {
-    const refused = await cluster.answer('n0', { type: 'add', delta: exact(text) });
+    const refused = await cluster.askAndWait('n0', { type: 'add', delta: exact(text) });
     assert.deepEqual([refused.type, refused['code']], ['error', 12], text);
   }
-  assert.equal((await cluster.answer('n0', { type: 'read' }))['value'], 198);
+  assert.equal((await cluster.askAndWait('n0', { type: 'read' }))['value'], 198);
 });
 
 test('kafka: send assigns offsets, poll returns messages, and committed offsets are listed', async () => {
@@ -164,8 +164,8 @@ test('kafka: send assigns offsets, poll returns messages, and committed offsets 
 test('kafka: any string is a valid key', async () => {
   const cluster = await startWorkload('kafka');
   const offsets = JSON.parse('{"__proto__":0}');
-  await cluster.answer('n0', { type: 'send', key: '__proto__', msg: 7 });
-  const { msgs } = await cluster.answer('n1', { type: 'poll', offsets });
+  await cluster.askAndWait('n0', { type: 'send', key: '__proto__', msg: 7 });
+  const { msgs } = await cluster.askAndWait('n1', { type: 'poll', offsets });
   assert.equal(JSON.stringify(msgs), '{"__proto__":[[0,7]]}');
 });
 
@@ -266,15 +266,15 @@ test('txn-rw-register: reads return the last write, and null for missing keys', 
 test('a transaction whose reads are too large is aborted with a definite error and changes nothing', async () => {
   const cluster = await startWorkload('txn-rw-register');
   const large = 'x'.repeat(900_000);
-  await cluster.answer('n0', { type: 'txn', txn: [['w', 1, large]] });
+  await cluster.askAndWait('n0', { type: 'txn', txn: [['w', 1, large]] });
   const txn: Json = [
     ['w', 2, 5],
     ['r', 1, null],
     ['r', 1, null],
   ];
-  const aborted = await cluster.answer('n1', { type: 'txn', txn });
+  const aborted = await cluster.askAndWait('n1', { type: 'txn', txn });
   assert.deepEqual([aborted.type, aborted['code']], ['error', 14]);
-  const { txn: read } = await cluster.answer('n2', { type: 'txn', txn: [['r', 2, null]] });
+  const { txn: read } = await cluster.askAndWait('n2', { type: 'txn', txn: [['r', 2, null]] });
   assert.deepEqual(read, [['r', 2, null]]);
 });
 
@@ -345,12 +345,12 @@ for (const { name, requests } of workloads) {
   test(`${name}: a malformed body gets error 12, which names the field`, async () => {
     const cluster = await startWorkload(name, 1);
     for (const [body, field] of badBodies[name] ?? []) {
-      const reply = await cluster.answer('n0', body);
+      const reply = await cluster.askAndWait('n0', body);
       assert.deepEqual([reply.type, reply['code']], ['error', 12], JSON.stringify(body));
       assert.match(String(reply['text']), field);
     }
     assert.ok(name in badBodies, `badBodies has no entry for ${name}`);
-    const unknown = await cluster.answer('n0', { type: 'magic' });
+    const unknown = await cluster.askAndWait('n0', { type: 'magic' });
     assert.equal(unknown['code'], 10);
     assert.ok(!('magic' in requests));
   });
@@ -370,8 +370,8 @@ test('every workload rejects commands that are too large or too deeply nested', 
   ];
   for (const [name, bodyOf] of storing) {
     const cluster = await startWorkload(name, 1);
-    assert.equal((await cluster.answer('n0', bodyOf(long)))['code'], 12, name);
-    assert.equal((await cluster.answer('n0', bodyOf(deep)))['code'], 12, name);
-    assert.notEqual((await cluster.answer('n0', bodyOf(1))).type, 'error', name);
+    assert.equal((await cluster.askAndWait('n0', bodyOf(long)))['code'], 12, name);
+    assert.equal((await cluster.askAndWait('n0', bodyOf(deep)))['code'], 12, name);
+    assert.notEqual((await cluster.askAndWait('n0', bodyOf(1))).type, 'error', name);
   }
 });

@@ -115,16 +115,20 @@ for (const { name, write, read, expected } of scenarios) {
       );
       let count = 0;
       for (let round = 0; round < 3; round++) {
-        for (let write_ = 0; write_ < 15; write_++) {
+        for (let i = 0; i < 15; i++) {
           const node = cluster.names[count % 3] ?? '';
-          const asked = cluster.ask(node, write(count++));
+          const pending = cluster.ask(node, write(count++));
           await cluster.clock.advance(50);
-          assert.match(String((await asked).body?.type), /_ok$/);
+          assert.match(String((await pending).body?.type), /_ok$/);
         }
         for (const node of cluster.names) cluster.restart(node);
         await cluster.clock.advance(3000);
         for (const node of cluster.names) {
-          assert.deepEqual(await cluster.answer(node, read), expected(count), stringifyJson(node));
+          assert.deepEqual(
+            await cluster.askAndWait(node, read),
+            expected(count),
+            stringifyJson(node),
+          );
         }
         const [first, ...others] = states();
         for (const state of others) assert.equal(state, first);
@@ -136,16 +140,16 @@ for (const { name, write, read, expected } of scenarios) {
     if (from === 'its log') continue;
     test(`${name}: a lagging node catches up through a snapshot`, async () => {
       const { cluster, states } = await startDurable(name, snapshotEntries);
-      const [away = '', other = ''] = cluster.followers;
-      cluster.cutOff(away);
+      const [isolated = '', other = ''] = cluster.followers;
+      cluster.isolate(isolated);
       for (let position = 0; position < 40; position++) {
-        const asked = cluster.ask(other, write(position));
+        const pending = cluster.ask(other, write(position));
         await cluster.clock.advance(50);
-        assert.match(String((await asked).body?.type), /_ok$/);
+        assert.match(String((await pending).body?.type), /_ok$/);
       }
       cluster.heal();
       await cluster.clock.advance(3000);
-      assert.deepEqual(await cluster.answer(away, read), expected(40));
+      assert.deepEqual(await cluster.askAndWait(isolated, read), expected(40));
       const [first, ...others] = states();
       for (const state of others) assert.equal(state, first);
     });

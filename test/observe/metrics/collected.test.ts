@@ -56,9 +56,9 @@ test('duplicate labels from a collect callback merge: gauges keep the last value
 });
 
 test('a throwing collect callback drops only its own metric, and the error is counted and reported', () => {
-  const told: string[] = [];
+  const errors: string[] = [];
   const registry = new Registry({
-    onReadError: (family, error) => told.push(`${family}: ${String(error)}`),
+    onReadError: (family, error) => errors.push(`${family}: ${String(error)}`),
   });
   registry.collectGauge({ name: 'raft_term', help }, () => {
     throw new Error('the store is closed');
@@ -75,6 +75,6 @@ test('a throwing collect callback drops only its own metric, and the error is co
     { labels: ['kv_reads_total'], value: 1 },
     { labels: ['raft_term'], value: 1 },
   ]);
-  assert.equal(told[0], 'raft_term: Error: the store is closed');
-  assert.match(told[1] ?? '', /^kv_reads_total: RangeError: .* not -1$/);
+  assert.equal(errors[0], 'raft_term: Error: the store is closed');
+  assert.match(errors[1] ?? '', /^kv_reads_total: RangeError: .* not -1$/);
 });

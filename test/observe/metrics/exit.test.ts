@@ -40,7 +40,7 @@ test('a metrics server with open connections does not keep the process alive', {
   await once(keptAlive, 'readable');
 
   child.stdin.end();
-  const cut = Promise.all([silent, halfway, keptAlive].map(readToEnd));
+  const closed = Promise.all([silent, halfway, keptAlive].map(readToEnd));
   assert.deepEqual(await exited, [0, null]);
-  await cut;
+  await closed;
 });

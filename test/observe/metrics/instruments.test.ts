@@ -34,11 +34,11 @@ test('a gauge goes up and down, and is never NaN', () => {
 test('labels() returns the same instrument for the same label values', () => {
   const registry = new Registry();
   const requests = registry.counter({ name: 'kv_requests_total', help, labels: ['op', 'code'] });
-  const kept = requests.labels('read', '0');
-  kept.inc();
+  const instrument = requests.labels('read', '0');
+  instrument.inc();
   requests.labels('read', '0').inc();
   requests.labels('0', 'read').inc();
-  assert.equal(requests.labels('read', '0'), kept);
+  assert.equal(requests.labels('read', '0'), instrument);
   assert.deepEqual(samplesOf(registry, 'kv_requests_total'), ['0,read: 1', 'read,0: 2']);
 });
 

@@ -4,21 +4,21 @@ import { Registry } from '../../../src/observe/metrics/registry.ts';
 import { samplesOf } from './samples.ts';
 
 const help = 'Something worth knowing.';
-const refused = 'metrics_label_combinations_refused_total';
+const refusedMetric = 'metrics_label_combinations_refused_total';
 
 test('a metric at its cardinality limit rejects and counts new label values, and keeps old ones', () => {
   const registry = new Registry({ combinationsMax: 2 });
   const received = registry.counter({ name: 'received_total', help, labels: ['type'] });
   received.labels('read').inc();
   received.labels('write').inc();
-  assert.deepEqual(samplesOf(registry, refused), []);
+  assert.deepEqual(samplesOf(registry, refusedMetric), []);
 
   received.labels('made up').inc(5);
   received.labels('made up too').inc(5);
   received.labels('read').inc();
 
   assert.deepEqual(samplesOf(registry, 'received_total'), ['read: 2', 'write: 1']);
-  assert.deepEqual(samplesOf(registry, refused), ['received_total: 2']);
+  assert.deepEqual(samplesOf(registry, refusedMetric), ['received_total: 2']);
 });
 
 test('the cardinality limit defaults to 1,000 label combinations per metric family', () => {
@@ -29,7 +29,7 @@ test('the cardinality limit defaults to 1,000 label combinations per metric fami
   second.labels('x').set(1);
   assert.equal(samplesOf(registry, 'first').length, 1_000);
   assert.equal(samplesOf(registry, 'second').length, 1);
-  assert.deepEqual(samplesOf(registry, refused), ['first: 1']);
+  assert.deepEqual(samplesOf(registry, refusedMetric), ['first: 1']);
 });
 
 test('the cardinality limit also applies to samples collected at scrape time', () => {
@@ -38,7 +38,7 @@ test('the cardinality limit also applies to samples collected at scrape time', (
     ['a', 'b', 'c'].map((key) => ({ labels: [key], value: 1 })),
   );
   assert.deepEqual(samplesOf(registry, 'kv_sizes'), ['a: 1', 'b: 1']);
-  assert.deepEqual(samplesOf(registry, refused), ['kv_sizes: 2'], 'counted once per scrape');
+  assert.deepEqual(samplesOf(registry, refusedMetric), ['kv_sizes: 2'], 'counted once per scrape');
 });
 
 test('long label values are truncated, and share a series if their prefixes match', () => {

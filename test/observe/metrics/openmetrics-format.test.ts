@@ -9,10 +9,10 @@ import { Registry } from '../../../src/observe/metrics/registry.ts';
 import { textFormat } from '../../../src/observe/metrics/text-format.ts';
 
 /** A registry with a fixed clock. */
-const atNoon = (): Registry => new Registry({ nowSeconds: () => 1_700_000_000.5 });
+const fixedClockRegistry = (): Registry => new Registry({ nowSeconds: () => 1_700_000_000.5 });
 
 test('metric families are encoded according to OpenMetrics 1.0', () => {
-  const registry = atNoon();
+  const registry = fixedClockRegistry();
   registry
     .counter({ name: 'kv_requests_total', help: 'Requests.', labels: ['op', 'code'] })
     .labels('read', '0')
@@ -59,7 +59,7 @@ kv_wait_seconds_sum 7.751
 });
 
 test('exemplars appear only in OpenMetrics, and only for observations with a reference', () => {
-  const registry = atNoon();
+  const registry = fixedClockRegistry();
   const wait = registry.histogram({
     name: 'kv_wait_seconds',
     help: 'Time waited.',
@@ -74,7 +74,7 @@ test('exemplars appear only in OpenMetrics, and only for observations with a ref
 });
 
 test('an exemplar of more than 128 characters is left out', () => {
-  const registry = atNoon();
+  const registry = fixedClockRegistry();
   const label = 'operation';
   const wait = registry.histogram({
     name: 'kv_wait_seconds',
@@ -82,16 +82,16 @@ test('an exemplar of more than 128 characters is left out', () => {
     upperBounds: [1],
     exemplarLabel: label,
   });
-  const room = 128 - label.length;
+  const maxLength = 128 - label.length;
   const shown = (reference: string): boolean => {
     wait.observe(0.5, reference);
     return openMetricsFormat.encode(registry.collect()).includes(' # {');
   };
-  assert.equal(shown('x'.repeat(room)), true);
-  assert.equal(shown('x'.repeat(room + 1)), false);
+  assert.equal(shown('x'.repeat(maxLength)), true);
+  assert.equal(shown('x'.repeat(maxLength + 1)), false);
   // Characters are counted, not bytes or halves of surrogate pairs.
-  assert.equal(shown('😀'.repeat(room)), true);
-  assert.equal(shown('😀'.repeat(room + 1)), false);
+  assert.equal(shown('😀'.repeat(maxLength)), true);
+  assert.equal(shown('😀'.repeat(maxLength + 1)), false);
   assert.equal(shown('"\n\\'), true);
 });
 
@@ -107,7 +107,7 @@ test('an exemplar label is validated like any other label', () => {
 });
 
 test("OpenMetrics bucket bounds use Go's floating-point format", () => {
-  const spelled: readonly (readonly [number, string])[] = [
+  const cases: readonly (readonly [number, string])[] = [
     [0, '0.0'],
     [1, '1.0'],
     [10, '10.0'],
@@ -124,7 +124,7 @@ test("OpenMetrics bucket bounds use Go's floating-point format", () => {
     [8.192, '8.192'],
     [Number.POSITIVE_INFINITY, '+Inf'],
   ];
-  for (const [value, text] of spelled) assert.equal(canonicalNumber(value), text);
+  for (const [value, text] of cases) assert.equal(canonicalNumber(value), text);
 });
 
 test('an empty list of metric families encodes to valid OpenMetrics', () => {

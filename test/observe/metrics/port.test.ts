@@ -25,9 +25,9 @@ async function freePort(t: TestContext): Promise<number> {
 }
 
 test("the metrics server listens on the base port plus the node's index", async (t) => {
-  const wanted = await freePort(t);
-  const { port, logged } = await serve(t, { basePort: wanted - 3, position: 3 });
-  assert.equal(port, wanted);
+  const expectedPort = await freePort(t);
+  const { port, logged } = await serve(t, { basePort: expectedPort - 3, position: 3 });
+  assert.equal(port, expectedPort);
   assert.deepEqual(logged, []);
   assert.equal((await request(port, 'GET', '/livez')).status, 200);
 });
@@ -78,8 +78,8 @@ test('the metrics server logs a failure to accept a connection', async (t) => {
   const server = createServer();
   t.after(() => server.close());
   const logged: string[] = [];
-  const place = { basePort: 0, position: 0, host: '127.0.0.1' };
-  await bindWithFallback(server, place, (line) => logged.push(line));
+  const address = { basePort: 0, position: 0, host: '127.0.0.1' };
+  await bindWithFallback(server, address, (line) => logged.push(line));
   server.emit('error', new Error('accept ENOBUFS'));
   assert.deepEqual(logged, ['metrics: accept ENOBUFS']);
 });
@@ -92,11 +92,11 @@ test('closing the metrics server disconnects clients, frees the port and is idem
   const first = await serve(t);
   const halfway = await connectTo(first.port);
   halfway.write('GET /livez HTTP/1.1\r\n');
-  const cut = readToEnd(halfway);
+  const closed = readToEnd(halfway);
   await request(first.port, 'GET', '/livez'); // ensures that the first connection has been accepted
   await first.close();
   await first.close();
-  assert.equal(await cut, '');
+  assert.equal(await closed, '');
   const second = await serve(t, { basePort: first.port });
   assert.equal(second.port, first.port);
 });

@@ -18,11 +18,11 @@ async function untilServed(port: number): Promise<void> {
 }
 
 /** Freezes the clock of the server's rate limits, so that only the test advances it. */
-function stopTime(t: TestContext): { pass(ms: number): void } {
+function freezeClock(t: TestContext): { advance(ms: number): void } {
   let nowMs = Math.round(performance.now());
   t.mock.method(performance, 'now', () => nowMs);
   return {
-    pass(ms) {
+    advance(ms) {
       nowMs += ms;
     },
   };
@@ -38,9 +38,9 @@ test('the metrics server times out a client that sends its headers too slowly', 
   const socket = await connectTo(port);
   socket.write('GET /metrics HTTP/1.1\r\nHost: x\r\n');
   const drip = setInterval(() => socket.write('X-Drip: 1\r\n'), 10);
-  const answer = await readToEnd(socket);
+  const rawResponse = await readToEnd(socket);
   clearInterval(drip);
-  assert.equal(parse(answer).status, 408);
+  assert.equal(parse(rawResponse).status, 408);
 });
 
 test('the metrics server disconnects a silent client by the request or the idle timeout', async (t) => {
@@ -92,9 +92,9 @@ test('the metrics server disconnects a client that does not read its response', 
   socket.write('GET /metrics HTTP/1.1\r\nHost: x\r\n\r\n');
   await once(socket, 'readable');
   // The client notices the closed connection only when it writes.
-  const knock = setInterval(() => socket.write('x'), 300);
+  const writeTimer = setInterval(() => socket.write('x'), 300);
   await new Promise((resolve) => socket.once('close', resolve));
-  clearInterval(knock);
+  clearInterval(writeTimer);
 });
 
 test('the metrics server buffers one response and disconnects a client that pipelines without reading', async (t) => {
@@ -102,20 +102,20 @@ test('the metrics server buffers one response and disconnects a client that pipe
   const socket = await connectTo(port);
   const before = process.memoryUsage().rss;
   socket.write('GET /metrics HTTP/1.1\r\nHost: x\r\n\r\n'.repeat(200));
-  const answers = await readToEnd(socket);
-  assert.ok(answers.length < 28e6, `received ${answers.length} bytes; one response is 27 MB`);
+  const responses = await readToEnd(socket);
+  assert.ok(responses.length < 28e6, `received ${responses.length} bytes; one response is 27 MB`);
   const grownMb = (process.memoryUsage().rss - before) / 2 ** 20;
   assert.ok(grownMb < 600, `RSS grew by ${grownMb} MB; 200 responses would be 5,400 MB`);
 });
 
 test('the metrics server answers pipelined requests in order while the client reads them', async (t) => {
   const { port } = await serve(t);
-  const answers = await exchange(port, getLivez.repeat(60) + lastLivez);
-  assert.equal(answers.match(/200 OK/g)?.length, 61);
+  const responses = await exchange(port, getLivez.repeat(60) + lastLivez);
+  assert.equal(responses.match(/200 OK/g)?.length, 61);
 });
 
 test('the metrics server disconnects a flooding client and still serves others', async (t) => {
-  const time = stopTime(t);
+  const time = freezeClock(t);
   const { port } = await serve(t, { limits: { requestsPerSecondMax: 50 } });
   const scraper = await connectTo(port);
   const flood = async (): Promise<number> =>
@@ -124,9 +124,13 @@ test('the metrics server disconnects a flooding client and still serves others',
   for (let times = 0; times < 4; times++)
     assert.ok((await flood()) <= 5, 'the flood is still limited');
   scraper.write(getLivez);
-  const [answer] = (await once(scraper, 'data')) as [Buffer];
-  assert.equal(parse(String(answer)).status, 200, 'a client with few requests is still served');
-  time.pass(1000);
+  const [rawResponse] = (await once(scraper, 'data')) as [Buffer];
+  assert.equal(
+    parse(String(rawResponse)).status,
+    200,
+    'a client with few requests is still served',
+  );
+  time.advance(1000);
   assert.equal(
     (await exchange(port, getLivez.repeat(19) + lastLivez)).match(/200 OK/g)?.length,
     20,
@@ -134,34 +138,34 @@ test('the metrics server disconnects a flooding client and still serves others',
 });
 
 test('the metrics server rejects a flood of connections and recovers afterwards', async (t) => {
-  const time = stopTime(t);
+  const time = freezeClock(t);
   const { port } = await serve(t, { limits: { connectionsPerSecondMax: 10 } });
   const held = await connectTo(port);
-  const answers = await Promise.all(Array.from({ length: 200 }, () => exchange(port, lastLivez)));
-  const served = answers.filter((answer) => answer !== '').length;
+  const responses = await Promise.all(Array.from({ length: 200 }, () => exchange(port, lastLivez)));
+  const served = responses.filter((rawResponse) => rawResponse !== '').length;
   assert.ok(served <= 10, `${served} of 200 were served`);
   assert.equal(
     await exchange(port, lastLivez),
     '',
     'connections are rejected until the limit refills',
   );
-  time.pass(1000);
+  time.advance(1000);
   await untilServed(port);
   held.destroy();
 });
 
 test('a flood of scrapes collects the metrics only a few times', async (t) => {
-  const time = stopTime(t);
+  const time = freezeClock(t);
   const registry = new Registry();
   let collected = 0;
   registry.collectGauge({ name: 'kv_keys', help: 'Keys.' }, () => ++collected);
   const { port } = await serve(t, { registry });
   const scrape = 'GET /metrics HTTP/1.1\r\nHost: x\r\n\r\n';
   const last = scrape.replace('Host', 'Connection: close\r\nHost');
-  const answers = await exchange(port, scrape.repeat(60) + last);
-  assert.equal(answers.match(/\nkv_keys \d+\n/g)?.length, 61);
+  const responses = await exchange(port, scrape.repeat(60) + last);
+  assert.equal(responses.match(/\nkv_keys \d+\n/g)?.length, 61);
   assert.equal(collected, 5);
-  time.pass(1000);
+  time.advance(1000);
   assert.match(
     await exchange(port, last),
     /\nkv_keys 6\n/,
@@ -209,8 +213,9 @@ test('concurrent health probes do not evict each other at the connection limit',
     await once(holder, 'data');
   }
   const probes = [await connectTo(port), await connectTo(port)];
-  const answers = probes.map((probe) => readToEnd(probe.end(getLivez)));
-  for (const answer of await Promise.all(answers)) assert.match(answer, /^HTTP\/1.1 200/);
+  const responses = probes.map((probe) => readToEnd(probe.end(getLivez)));
+  for (const rawResponse of await Promise.all(responses))
+    assert.match(rawResponse, /^HTTP\/1.1 200/);
 });
 
 test('clients that hold all connections of the metrics server cannot lock out new ones', async (t) => {
@@ -298,8 +303,8 @@ test('the metrics server rejects malformed HTTP and serves the next client', asy
     Buffer.alloc(1_000_000, 0xff),
   ];
   for (const bytes of garbage) {
-    const answer = await exchange(port, bytes);
-    assert.match(answer, /^(HTTP\/1\.1 4\d\d |$)/, String(bytes).slice(0, 40));
+    const rawResponse = await exchange(port, bytes);
+    assert.match(rawResponse, /^(HTTP\/1\.1 4\d\d |$)/, String(bytes).slice(0, 40));
   }
   await untilServed(port);
   assert.deepEqual(logged, [], 'malformed requests are not logged');

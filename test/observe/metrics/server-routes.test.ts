@@ -38,11 +38,11 @@ test('/metrics uses the format that the Accept header selects', async (t) => {
     );
   const typeFor = async (headers: string) => (await get(headers)).headers.get('content-type');
   const openMetrics = 'application/openmetrics-text; version=1.0.0; charset=utf-8';
-  const wanted = await get(
+  const negotiated = await get(
     'Accept: application/openmetrics-text;version=1.0.0,text/plain;q=0.5\r\n',
   );
-  assert.equal(wanted.headers.get('content-type'), openMetrics);
-  assert.match(wanted.body, /^# TYPE kv_reads counter\n/);
+  assert.equal(negotiated.headers.get('content-type'), openMetrics);
+  assert.match(negotiated.body, /^# TYPE kv_reads counter\n/);
   const older = 'text/plain; version=0.0.4; charset=utf-8';
   assert.equal(await typeFor('Accept: text/plain\r\n'), older);
   assert.equal(await typeFor(''), older);
@@ -106,14 +106,14 @@ readyz check failed
 });
 
 test('health probes support ?verbose, ?exclude and a path for a single check', async (t) => {
-  let asked = 0;
+  let checkCount = 0;
   const { port } = await serve(t, {
     readyz: [
       good('leader'),
       {
         name: 'lag',
         check: () => {
-          asked++;
+          checkCount++;
           return { ok: false, reason: 'behind' };
         },
       },
@@ -129,9 +129,9 @@ test('health probes support ?verbose, ?exclude and a path for a single check', a
     200,
     '[+]leader excluded: ok\n[+]lag excluded: ok\nwarning: no such check to exclude: lagg\nok\n',
   ]);
-  assert.equal(asked, 0, 'an excluded check is not run');
+  assert.equal(checkCount, 0, 'an excluded check is not run');
   assert.deepEqual(await get('/readyz/lag'), [503, '[-]lag failed: behind\nreadyz check failed\n']);
-  assert.equal(asked, 1);
+  assert.equal(checkCount, 1);
 });
 
 test('/health reports liveness and readiness as JSON', async (t) => {
@@ -183,8 +183,9 @@ test('the metrics server serves / and /status only if they are configured', asyn
 test('the metrics server allows no cross-origin reads, whatever the Origin header', async (t) => {
   const { port } = await serve(t, { page: () => 'page', status: () => ({}) });
   for (const target of ['/', '/status', '/metrics', '/health', '/nowhere']) {
-    const said = 'Host: evil.example\r\nOrigin: http://evil.example\r\nConnection: close\r\n\r\n';
-    const { headers } = parse(await exchange(port, `GET ${target} HTTP/1.1\r\n${said}`));
+    const requestHeaders =
+      'Host: evil.example\r\nOrigin: http://evil.example\r\nConnection: close\r\n\r\n';
+    const { headers } = parse(await exchange(port, `GET ${target} HTTP/1.1\r\n${requestHeaders}`));
     assert.equal(headers.get('cross-origin-resource-policy'), 'same-origin', target);
     const permissions = [...headers.keys()].filter((name) => name.startsWith('access-control-'));
     assert.deepEqual(permissions, []);
@@ -229,8 +230,11 @@ test('the metrics server responds without reading the request body', async (t) =
   const endless = 'Host: x\r\nContent-Length: 1000000000\r\n\r\nabc';
   assert.equal(parse(await exchange(port, `POST /metrics HTTP/1.1\r\n${endless}`)).status, 405);
   assert.equal(parse(await exchange(port, `GET /livez HTTP/1.1\r\n${endless}`)).body, 'ok\n');
-  const invited = await exchange(port, `GET /livez HTTP/1.1\r\nExpect: 100-continue\r\n${endless}`);
-  assert.equal(parse(invited).status, 200, 'no 100 Continue is sent');
+  const withExpect = await exchange(
+    port,
+    `GET /livez HTTP/1.1\r\nExpect: 100-continue\r\n${endless}`,
+  );
+  assert.equal(parse(withExpect).status, 200, 'no 100 Continue is sent');
   const chunked = 'Host: x\r\nTransfer-Encoding: chunked\r\n\r\n3\r\nabc\r\n';
   assert.equal(parse(await exchange(port, `GET /livez HTTP/1.1\r\n${chunked}`)).body, 'ok\n');
 });

@@ -44,14 +44,14 @@ test('process metrics use the correct units', () => {
 });
 
 test('process_start_time_seconds agrees with the wall clock of the file system', (t) => {
-  const leastSeconds = process.uptime();
+  const minSeconds = process.uptime();
   const directory = mkdtempSync(join(tmpdir(), 'metrics-start-'));
   t.after(() => rmSync(directory, { recursive: true }));
   const registry = new Registry();
   registerProcessFamilies(registry);
   const ageSeconds =
     statSync(directory).mtimeMs / 1e3 - soleValue(registry, 'process_start_time_seconds');
-  assert.ok(ageSeconds > leastSeconds - 5 && ageSeconds < process.uptime() + 5, `${ageSeconds}`);
+  assert.ok(ageSeconds > minSeconds - 5 && ageSeconds < process.uptime() + 5, `${ageSeconds}`);
 });
 
 test('file descriptor counts and limits are read from /proc where available', (t) => {

@@ -70,17 +70,17 @@ test('the text format escapes special characters in help texts and label values'
 test('the text format writes numbers that Go can parse', () => {
   const registry = new Registry();
   const gauge = registry.gauge({ name: 'kv_keys', help: 'Keys.' });
-  const spelled = (value: number): string | undefined => {
+  const formatted = (value: number): string | undefined => {
     gauge.set(value);
     return textFormat.encode(registry.collect()).split('\n')[2];
   };
-  assert.equal(spelled(Number.POSITIVE_INFINITY), 'kv_keys +Inf');
-  assert.equal(spelled(Number.NEGATIVE_INFINITY), 'kv_keys -Inf');
-  assert.equal(spelled(-0), 'kv_keys 0');
-  assert.equal(spelled(Number.MAX_SAFE_INTEGER), 'kv_keys 9007199254740991');
-  assert.equal(spelled(0.1), 'kv_keys 0.1');
-  assert.equal(spelled(1e-9), 'kv_keys 1e-9');
-  assert.equal(spelled(1e21), 'kv_keys 1e+21');
+  assert.equal(formatted(Number.POSITIVE_INFINITY), 'kv_keys +Inf');
+  assert.equal(formatted(Number.NEGATIVE_INFINITY), 'kv_keys -Inf');
+  assert.equal(formatted(-0), 'kv_keys 0');
+  assert.equal(formatted(Number.MAX_SAFE_INTEGER), 'kv_keys 9007199254740991');
+  assert.equal(formatted(0.1), 'kv_keys 0.1');
+  assert.equal(formatted(1e-9), 'kv_keys 1e-9');
+  assert.equal(formatted(1e21), 'kv_keys 1e+21');
 });
 
 test('the content type includes the version of the exposition format', () => {

@@ -12,7 +12,7 @@ import { renderGuide } from '../../../src/observe/pages/guide.ts';
 import type { NodeSample, SamplesByNode } from '../../../src/observe/samples/sample.ts';
 import { recordedSamples, recordedZeroMs, someSample } from '../samples/recorded.ts';
 
-function seen(samples: SamplesByNode, zeroMs = 0, toMs = 15_000, reach: Reachability = 'up') {
+function infer(samples: SamplesByNode, zeroMs = 0, toMs = 15_000, reach: Reachability = 'up') {
   const history = clusterHistory(samples, zeroMs, { fromMs: 0, toMs });
   const members = history.nodes.map((node) => ({ node, port: null, reach }));
   const head = { servedBy: 'n0', run: '', nowMs: zeroMs + toMs, members };
@@ -24,7 +24,7 @@ function seen(samples: SamplesByNode, zeroMs = 0, toMs = 15_000, reach: Reachabi
   };
 }
 
-const recorded = seen(recordedSamples, recordedZeroMs, 10_100);
+const recorded = infer(recordedSamples, recordedZeroMs, 10_100);
 
 test("the partition in a recorded run is inferred from the nodes' metric samples to within half a second", () => {
   assert.deepEqual(recorded.faults, ['partition 8058-9558 n2 cut off']);
@@ -100,7 +100,7 @@ function traffic(
 }
 
 test('a link inferred to be cut in one direction stays cut between retries, until a message gets through', () => {
-  const { faults } = seen(
+  const { faults } = infer(
     traffic(
       (step) => [2, 4, 8, 16].includes(step),
       (step) => step === 16,
@@ -110,7 +110,7 @@ test('a link inferred to be cut in one direction stays cut between retries, unti
 });
 
 test('a link is no longer shown as cut if no node has sent on it for a while', () => {
-  const { faults } = seen(
+  const { faults } = infer(
     traffic(
       (step) => step === 2,
       () => false,
@@ -122,7 +122,7 @@ test('a link is no longer shown as cut if no node has sent on it for a while', (
 test('no partition is inferred from a message that arrives seconds late, or is counted one sample early', () => {
   for (const arrival of [3, 10]) {
     assert.deepEqual(
-      seen(
+      infer(
         traffic(
           (step) => step === 4,
           (step) => step === arrival,
@@ -136,7 +136,7 @@ test('no partition is inferred from a message that arrives seconds late, or is c
 test("the cluster page infers whether a gap in a node's samples is a pause, a kill or only lost samples", () => {
   const faultsWith = (next: Partial<NodeSample>, reach?: Reachability): string[] => {
     const first = { ...someSample, atMs: 1000, sequence: 1 };
-    return seen(new Map([['n0', [first, { ...first, atMs: 5000, ...next }]]]), 0, 9000, reach)
+    return infer(new Map([['n0', [first, { ...first, atMs: 5000, ...next }]]]), 0, 9000, reach)
       .faults;
   };
   assert.deepEqual(faultsWith({ sequence: 2 }), ['pause 1000-5000 n0']);

@@ -43,7 +43,7 @@ async function pageOf(t: TestContext, cluster: LiveCluster, node: string): Promi
 }
 
 const has = (selector: string): string => `document.querySelector('${selector}') !== null`;
-const says = (selector: string, pattern: string): string =>
+const textMatches = (selector: string, pattern: string): string =>
   `/${pattern}/.test(document.querySelector('${selector}').textContent)`;
 
 /** Isolates the leader and gives it uncommitted entries. Retries if load on the host has just caused an election. */
@@ -72,18 +72,18 @@ test(
     await page.until(() => has(`#picture .cut[data-tip^="${old} → ${cluster.leader}"]`));
     await page.until(() => has(`#picture .carrying[data-tip^="${cluster.leader} →"]`));
     await page.until(has(`#logs [data-node=${old}] .uncommitted`));
-    await page.until(says('#story', `A partition began: ${old} cut off`));
-    await page.until(says('#story', `${old} lost its majority`));
-    await page.until(() => says('h1', `^${cluster.leader} leads term`));
+    await page.until(textMatches('#story', `A partition began: ${old} cut off`));
+    await page.until(textMatches('#story', `${old} lost its majority`));
+    await page.until(() => textMatches('h1', `^${cluster.leader} leads term`));
 
     cluster.network.heal();
     await page.until(`${has(`#logs [data-node=${old}] .replaced`)} && !(${has('#picture .cut')})`);
     assert.deepEqual(page.errors, []);
 
     const later = await pageOf(t, cluster, 'n2');
-    await later.until(says('#story', `\\d+ uncommitted entries of ${old} were replaced`));
+    await later.until(textMatches('#story', `\\d+ uncommitted entries of ${old} were replaced`));
     await cluster.ask('n0', { type: 'read', key: 'none' });
-    await later.until(says('#answers', 'ok1negative reply'));
+    await later.until(textMatches('#answers', 'ok1negative reply'));
     await later.click('#picture [data-node=n0] circle');
     await later.until(`document.querySelector('#head h1')?.textContent === 'n0'`);
   },
@@ -94,12 +94,12 @@ test(
   options,
   async (t) => {
     const basePort = await freePort();
-    const squatter = createServer((_, response) => response.end('hello')).listen(
+    const otherServer = createServer((_, response) => response.end('hello')).listen(
       basePort,
       '127.0.0.1',
     );
-    t.after(() => squatter.close().closeAllConnections());
-    await once(squatter, 'listening');
+    t.after(() => otherServer.close().closeAllConnections());
+    await once(otherServer, 'listening');
     const cluster = await startCluster(t, basePort);
     const home = cluster.leader;
     const page = await pageOf(t, cluster, home);
@@ -110,7 +110,7 @@ test(
     cluster.processes.pause([home]);
     await page.until(shows('paused'));
     await page.until(() =>
-      cluster.leader === home ? 'false' : says('h1', `^${cluster.leader} leads`),
+      cluster.leader === home ? 'false' : textMatches('h1', `^${cluster.leader} leads`),
     );
     // On a busy machine, the node may have stepped down just before the pause.
     assert.equal(
@@ -120,10 +120,10 @@ test(
     cluster.processes.kill([home]);
     await page.until(shows('down'));
     cluster.processes.startAll();
-    await page.until(says('#story', `${home} restarted in term`));
+    await page.until(textMatches('#story', `${home} restarted in term`));
     cluster.processes.kill(cluster.nodes);
     await page.until(
-      `!document.querySelector('#silence').hidden && ${says('#silence', 'raftwright report')}`,
+      `!document.querySelector('#silence').hidden && ${textMatches('#silence', 'raftwright report')}`,
     );
     const guide = await browser.open(
       await page.evaluate(`document.querySelector('#story a').href`),

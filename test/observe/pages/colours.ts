@@ -21,7 +21,7 @@ type Matrix = readonly [Rgb, Rgb, Rgb];
  * Linear RGB matrices that simulate normal vision and each kind of colour blindness. From Machado, Oliveira and
  * Fernandes, "A Physiologically-based Model for Simulation of Color Vision Deficiency" (2009).
  */
-export const eyes: { readonly [name: string]: Matrix } = {
+export const visionMatrices: { readonly [name: string]: Matrix } = {
   full: [
     [1, 0, 0],
     [0, 1, 0],
@@ -44,7 +44,7 @@ export const eyes: { readonly [name: string]: Matrix } = {
   ],
 };
 
-const times = (matrix: Matrix, [a, b, c]: Rgb): Rgb => {
+const multiply = (matrix: Matrix, [a, b, c]: Rgb): Rgb => {
   const [x, y, z] = matrix.map(([p, q, r]) => p * a + q * b + r * c);
   return [x ?? 0, y ?? 0, z ?? 0];
 };
@@ -53,10 +53,10 @@ const linear = (part: number): number =>
   part <= 10.31475 ? part / 3294.6 : ((part / 255 + 0.055) / 1.055) ** 2.4;
 
 /** Converts a colour, as seen with the given kind of vision, to CIELAB with the sRGB white point. */
-function labOf([red, green, blue]: Rgb, eye: Matrix): Rgb {
-  const seen = times(eye, [linear(red), linear(green), linear(blue)]);
+function labOf([red, green, blue]: Rgb, vision: Matrix): Rgb {
+  const seen = multiply(vision, [linear(red), linear(green), linear(blue)]);
   const [r, g, b] = seen.map((part) => Math.min(1, Math.max(0, part)));
-  const xyz = times(
+  const xyz = multiply(
     [
       [0.4124564, 0.3575761, 0.1804375],
       [0.2126729, 0.7151522, 0.072175],
@@ -71,7 +71,7 @@ function labOf([red, green, blue]: Rgb, eye: Matrix): Rgb {
 }
 
 /** The perceived difference between two colours (CIE 1976). Below 10, they are hard to tell apart. */
-export function difference(a: Rgb, b: Rgb, eye: Matrix): number {
-  const [first, second] = [labOf(a, eye), labOf(b, eye)];
+export function difference(a: Rgb, b: Rgb, vision: Matrix): number {
+  const [first, second] = [labOf(a, vision), labOf(b, vision)];
   return Math.hypot(first[0] - second[0], first[1] - second[1], first[2] - second[2]);
 }

@@ -126,51 +126,54 @@ test("the node page's log index axis covers all indexes, and its range rarely ch
   assert.ok(new Set(scales).size <= 22, `${new Set(scales).size} of 100`);
 });
 
-const answer = (fields: Partial<LiveStatus>): LiveStatus =>
+const statusOf = (fields: Partial<LiveStatus>): LiveStatus =>
   ({ node: 'n0', startedMs: 1000, nowMs: 2000, roleChanges: [], ...fields }) as LiveStatus;
 const change = (atMs: number) =>
   ({ atMs, role: 'follower', term: 1, leader: null, reason: 'started' }) as const;
 
 test('the node page remembers when its node was unresponsive, and the role changes from before a restart', () => {
-  const memory = new StatusHistory();
-  memory.recordNoResponse();
-  assert.equal(memory.silentSinceMs, null, 'no outage is recorded before the first response');
-  memory.recordResponse(answer({ roleChanges: [change(1000)] }), 500);
-  assert.equal(memory.nodeMs(700), 2200);
-  memory.recordNoResponse();
-  memory.recordNoResponse();
-  assert.equal(memory.silentSinceMs, 2000);
-  memory.recordResponse(
-    answer({ startedMs: 9000, nowMs: 9500, roleChanges: [change(9000)] }),
+  const history = new StatusHistory();
+  history.recordNoResponse();
+  assert.equal(history.silentSinceMs, null, 'no outage is recorded before the first response');
+  history.recordResponse(statusOf({ roleChanges: [change(1000)] }), 500);
+  assert.equal(history.nodeMs(700), 2200);
+  history.recordNoResponse();
+  history.recordNoResponse();
+  assert.equal(history.silentSinceMs, 2000);
+  history.recordResponse(
+    statusOf({ startedMs: 9000, nowMs: 9500, roleChanges: [change(9000)] }),
     8000,
   );
-  assert.equal(memory.silentSinceMs, null);
-  assert.deepEqual(memory.silences, [{ fromMs: 2000, toMs: 9500 }]);
+  assert.equal(history.silentSinceMs, null);
+  assert.deepEqual(history.silences, [{ fromMs: 2000, toMs: 9500 }]);
   assert.deepEqual(
-    memory.changes.map(({ atMs }) => atMs),
+    history.changes.map(({ atMs }) => atMs),
     [1000, 9000],
   );
 });
 
 test('the node page resets its history when a different node takes over the port', () => {
-  const memory = new StatusHistory();
-  memory.recordResponse(answer({ roleChanges: [change(1000)] }), 0);
-  memory.recordNoResponse();
-  memory.recordResponse(answer({ node: 'n7', roleChanges: [change(5000)] }), 0);
+  const history = new StatusHistory();
+  history.recordResponse(statusOf({ roleChanges: [change(1000)] }), 0);
+  history.recordNoResponse();
+  history.recordResponse(statusOf({ node: 'n7', roleChanges: [change(5000)] }), 0);
   assert.deepEqual(
-    memory.changes.map(({ atMs }) => atMs),
+    history.changes.map(({ atMs }) => atMs),
     [5000],
   );
-  assert.deepEqual(memory.silences, []);
+  assert.deepEqual(history.silences, []);
 });
 
 test('the history of the node page is bounded', () => {
-  const memory = new StatusHistory();
-  for (let life = 1; life <= 500; life++) {
-    const roleChanges = [change(life), change(life + 0.5)];
-    memory.recordResponse(answer({ startedMs: life, nowMs: life, roleChanges }), life);
-    memory.recordNoResponse();
+  const history = new StatusHistory();
+  for (let incarnation = 1; incarnation <= 500; incarnation++) {
+    const roleChanges = [change(incarnation), change(incarnation + 0.5)];
+    history.recordResponse(
+      statusOf({ startedMs: incarnation, nowMs: incarnation, roleChanges }),
+      incarnation,
+    );
+    history.recordNoResponse();
   }
-  assert.ok(memory.changes.length <= 512);
-  assert.ok(memory.silences.length <= 64);
+  assert.ok(history.changes.length <= 512);
+  assert.ok(history.silences.length <= 64);
 });

@@ -79,17 +79,17 @@ const text = (selector: string): string => `document.querySelector('${selector}'
  * A browser expression: whether the page names the current leader. It is rebuilt for each poll, because load on the
  * host can cause elections.
  */
-const saysWhoLeads = (node: string) => (): string => {
+const showsLeader = (node: string) => (): string => {
   const { leader } = cluster;
   return `${text('#head')}.includes('${leader === node ? 'this node' : leader} leads')`;
 };
 
 /** Retries the scenario if it fails and the leader has changed meanwhile. */
-async function underOneLeader(play: (leader: string) => Promise<void>): Promise<void> {
+async function retryOnLeaderChange(scenario: (leader: string) => Promise<void>): Promise<void> {
   for (;;) {
     const { length } = cluster.elections;
     try {
-      return await play(cluster.leader);
+      return await scenario(cluster.leader);
     } catch (error) {
       await cluster.settle(cluster.nodes);
       if (cluster.elections.length === length) throw error;
@@ -98,12 +98,12 @@ async function underOneLeader(play: (leader: string) => Promise<void>): Promise<
 }
 
 /** Waits until `expression` is true in the page. Throws if a node other than `leader` is elected meanwhile. */
-async function untilUnder(leader: string, page: Page, expression: string): Promise<void> {
+async function untilWhileLeader(leader: string, page: Page, expression: string): Promise<void> {
   await page.until(() => (cluster.leader === leader ? expression : 'true'));
   assert.equal(cluster.leader, leader);
 }
 
-async function opened(node: string): Promise<Page> {
+async function openNodePage(node: string): Promise<Page> {
   const page = await browser.open(`${urlOf(node)}node`);
   await page.until(`${text('h1')} === '${node}'`);
   return page;
@@ -113,14 +113,14 @@ test('the node page shows the state of its node, and contacts no other server', 
   skip,
   timeout,
 }, async () => {
-  await underOneLeader(showsAll);
+  await retryOnLeaderChange(assertShowsState);
 });
 
-async function showsAll(leader: string): Promise<void> {
+async function assertShowsState(leader: string): Promise<void> {
   for (let count = 0; count < 30; count++) {
     await cluster.ask(leader, { type: 'write', key: 1, value: count });
   }
-  const page = await opened(leader);
+  const page = await openNodePage(leader);
   assert.equal(await page.evaluate(text('#role')), 'leader');
   assert.match(await page.evaluate(text('#head')), /term \d+, this node leads/);
   assert.match(
@@ -133,7 +133,7 @@ async function showsAll(leader: string): Promise<void> {
     assert.ok((await page.evaluate<string>(text('#figures'))).includes(other));
   }
   assert.match(await page.evaluate(text('#changes')), /a majority voted for it/);
-  await untilUnder(leader, page, `document.querySelectorAll('.plot').length >= 6`);
+  await untilWhileLeader(leader, page, `document.querySelectorAll('.plot').length >= 6`);
   const links = await page.evaluate<string[]>(
     `[...document.querySelectorAll('#nodes a')].slice(1).map((link) => link.href)`,
   );
@@ -144,27 +144,27 @@ async function showsAll(leader: string): Promise<void> {
     ports,
   );
   assert.deepEqual(page.errors, []);
-  const strangers = page.requests.filter(
+  const foreignRequests = page.requests.filter(
     (url) => new URL(url).origin !== new URL(urlOf(leader)).origin,
   );
   assert.deepEqual(
-    strangers.filter((url) => !url.startsWith('data:')),
+    foreignRequests.filter((url) => !url.startsWith('data:')),
     [],
   );
   await page.close();
 }
 
 test('the page of a follower links to the page of the leader', { skip, timeout }, () =>
-  underOneLeader(async (leader) => {
-    const page = await opened(someFollower());
-    await untilUnder(leader, page, `${text('#leader a')} === '${leader}'`);
-    await untilUnder(
+  retryOnLeaderChange(async (leader) => {
+    const page = await openNodePage(someFollower());
+    await untilWhileLeader(leader, page, `${text('#leader a')} === '${leader}'`);
+    await untilWhileLeader(
       leader,
       page,
       `/last heard from leader \\w+ \\d+ ms ago/.test(${text('#explanation')})`,
     );
     await page.click('#leader a');
-    await untilUnder(leader, page, `${text('h1')} === '${leader}'`);
+    await untilWhileLeader(leader, page, `${text('h1')} === '${leader}'`);
     await page.close();
   }),
 );
@@ -175,7 +175,7 @@ test('the node page names the leader without a link if its port is unknown', {
 }, async (t) => {
   const members = ['n0', 'n1'].map((node) => ({ node, part: 'voter' as const, port: null }));
   const url = await serveLive(t, {
-    status: () => ({ ...odd, node: 'n0', role: 'follower', leader: 'n1', members }),
+    status: () => ({ ...extremeStatus, node: 'n0', role: 'follower', leader: 'n1', members }),
   });
   const page = await browser.open(url);
   await page.until(`/n1 leads$/.test(${text('#leader')})`);
@@ -184,16 +184,16 @@ test('the node page names the leader without a link if its port is unknown', {
 });
 
 test('the node page shows request rates under load', { skip, timeout }, () =>
-  underOneLeader(async (leader) => {
-    const page = await opened(leader);
+  retryOnLeaderChange(async (leader) => {
+    const page = await openNodePage(leader);
     const stop = cluster.load(100, ['read', 'write']);
     const first = `document.querySelector('.plot strong')?.textContent`;
     try {
-      await untilUnder(leader, page, `/^[1-9]/.test(${first})`);
+      await untilWhileLeader(leader, page, `/^[1-9]/.test(${first})`);
     } finally {
       stop();
     }
-    await untilUnder(leader, page, `/^0/.test(${first})`);
+    await untilWhileLeader(leader, page, `/^0/.test(${first})`);
     await page.close();
   }),
 );
@@ -212,19 +212,19 @@ test('the node page plots metrics from before it was opened', { skip, timeout },
 test('the node page updates when the leader changes', { skip, timeout }, async () => {
   const old = cluster.leader;
   const follower = someFollower();
-  const page = await opened(follower);
-  await page.until(saysWhoLeads(follower));
+  const page = await openNodePage(follower);
+  await page.until(showsLeader(follower));
   cluster.isolate(old);
-  await page.until(() => (cluster.leader === old ? 'false' : saysWhoLeads(follower)()));
+  await page.until(() => (cluster.leader === old ? 'false' : showsLeader(follower)()));
   await page.close();
   // The page of the isolated node shows that it has no leader.
-  const lonely = await opened(old);
-  await lonely.until(`${text('#head')}.includes('no leader')`);
-  await lonely.until(`${text('#checks')}.includes('no leader is known')`);
-  assert.deepEqual(lonely.errors, []);
+  const isolatedPage = await openNodePage(old);
+  await isolatedPage.until(`${text('#head')}.includes('no leader')`);
+  await isolatedPage.until(`${text('#checks')}.includes('no leader is known')`);
+  assert.deepEqual(isolatedPage.errors, []);
   cluster.network.heal();
-  await lonely.until(`${text('#head')}.includes('leads')`);
-  await lonely.close();
+  await isolatedPage.until(`${text('#head')}.includes('leads')`);
+  await isolatedPage.close();
 });
 
 deepTest(
@@ -235,7 +235,7 @@ deepTest(
   },
   async () => {
     const node = someFollower();
-    const page = await opened(node);
+    const page = await openNodePage(node);
     cluster.processes.pause([node]);
     await page.until(`/No answer since/.test(${text('#silence')})`);
     assert.equal(await page.evaluate(`document.querySelector('#silence').hidden`), false);
@@ -252,7 +252,7 @@ test('the node page reports a killed node as unresponsive, and keeps its history
   timeout,
 }, async () => {
   const node = someFollower();
-  const page = await opened(node);
+  const page = await openNodePage(node);
   const { process: first } = await statusOf(node);
   cluster.processes.kill([node]);
   await page.until(`/No answer since/.test(${text('#silence')})`);
@@ -270,19 +270,19 @@ test('the node page rejects responses from a server that is not a raftwright nod
   skip,
   timeout,
 }, async (t) => {
-  let says: object = { node: 'n9' };
+  let currentStatus: object = { node: 'n9' };
   const registry = new Registry();
   registry.gauge({ name: 'process_resident_memory_bytes', help: 'x' }).set(1e6);
   const url = await serveLive(t, {
     registry,
-    status: () => says,
+    status: () => currentStatus,
   });
   const page = await browser.open(url);
   await page.until(`/has not answered yet/.test(${text('#silence')})`);
-  says = await statusOf('n1');
+  currentStatus = await statusOf('n1');
   await page.until(`${text('h1')} === 'n1'`);
   await page.until(`document.querySelector('.plot canvas')?.ariaLabel.endsWith('the last 1 min')`); // since its first response
-  says = { members: 'none' };
+  currentStatus = { members: 'none' };
   await page.until(`/No answer since/.test(${text('#silence')})`);
   assert.deepEqual(page.errors, []);
   await page.close();
@@ -291,7 +291,7 @@ test('the node page rejects responses from a server that is not a raftwright nod
 const hostile = '<img src=x onerror="document.title=1">';
 
 /** A status with extreme values and HTML in its strings. */
-const odd: Omit<LiveStatus, 'checks'> = {
+const extremeStatus: Omit<LiveStatus, 'checks'> = {
   node: hostile,
   version: hostile,
   process: 1,
@@ -346,7 +346,7 @@ const odd: Omit<LiveStatus, 'checks'> = {
 
 deepTest('the node page does not redraw unchanged elements', { skip, timeout }, async (t) => {
   const url = await serveLive(t, {
-    status: () => odd,
+    status: () => extremeStatus,
   });
   const page = await browser.open(url);
   await page.until(`${text('h1')} === ${JSON.stringify(hostile)}`);
@@ -355,8 +355,8 @@ deepTest('the node page does not redraw unchanged elements', { skip, timeout }, 
     new MutationObserver((all) => { window.touched += all.length; })
       .observe(document.querySelector('#cluster'), { subtree: true, childList: true,
         attributes: true, characterData: true }))`);
-  const asked = page.requests.length;
-  while (page.requests.length < asked + 6) await page.evaluate('1');
+  const requestCount = page.requests.length;
+  while (page.requests.length < requestCount + 6) await page.evaluate('1');
   assert.equal(await page.evaluate(`window.kept === ${circle}`), true);
   assert.equal(await page.evaluate('window.touched'), 0);
   await page.close();
@@ -375,7 +375,7 @@ deepTest(
     let haltReason: string | null = null;
     const url = await serveLive(t, {
       registry,
-      status: () => ({ ...odd, haltReason }),
+      status: () => ({ ...extremeStatus, haltReason }),
       readyz: [{ name: 'leader', check: () => ({ ok: false, reason: hostile }) }],
     });
     for (const scheme of ['light', 'dark'] as const) {

@@ -41,8 +41,8 @@ test('a page is self-contained, and makes no network requests', {
       page.requests.slice(1).filter((url) => !url.startsWith('data:')),
       [],
     );
-    const paper = await page.evaluate('getComputedStyle(document.body).backgroundColor');
-    assert.equal(paper, scheme === 'light' ? 'rgb(255, 255, 255)' : 'rgb(18, 22, 27)');
+    const background = await page.evaluate('getComputedStyle(document.body).backgroundColor');
+    assert.equal(background, scheme === 'light' ? 'rgb(255, 255, 255)' : 'rgb(18, 22, 27)');
     // The content security policy blocks external resources.
     await assert.rejects(page.evaluate('fetch("http://127.0.0.1:9/")'));
     await page.close();

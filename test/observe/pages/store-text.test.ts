@@ -28,8 +28,8 @@ test('keys round-trip through their display text and their URL', () => {
       '',
     );
     assert.equal(keyOf(keyText(key)), key);
-    const place = { prefix: '', from: key, key };
-    assert.deepEqual(parseSelection(fragmentOf(place)), place);
+    const selection = { prefix: '', from: key, key };
+    assert.deepEqual(parseSelection(fragmentOf(selection)), selection);
   }
 });
 

@@ -2,16 +2,16 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { colourOf, difference, eyes } from './colours.ts';
+import { colourOf, difference, visionMatrices } from './colours.ts';
 
-function assertDifferent(names: readonly string[], least: number): void {
+function assertDifferent(names: readonly string[], minDifference: number): void {
   for (const scheme of ['light', 'dark'] as const) {
-    for (const [eye, matrix] of Object.entries(eyes)) {
+    for (const [vision, matrix] of Object.entries(visionMatrices)) {
       for (const [at, name] of names.entries()) {
         for (const other of names.slice(at + 1)) {
-          const apart = difference(colourOf(name, scheme), colourOf(other, scheme), matrix);
-          const what = `${name} and ${other}, ${scheme}, ${eye}`;
-          assert.ok(apart >= least, `${what}: ${apart.toFixed(1)}`);
+          const distance = difference(colourOf(name, scheme), colourOf(other, scheme), matrix);
+          const what = `${name} and ${other}, ${scheme}, ${vision}`;
+          assert.ok(distance >= minDifference, `${what}: ${distance.toFixed(1)}`);
         }
       }
     }

@@ -56,8 +56,8 @@ test('reports.md documents every kind of trace event, with an example and all it
     assert.ok(at >= 0, `${kind} is not described`);
     const section = page.slice(page.lastIndexOf('\n#### ', at), page.indexOf('\n#### ', at));
     for (const field of Object.keys(schema[kind])) {
-      const isSaid = field === 'node' || section.includes(`\`${field}\``);
-      assert.ok(isSaid, `${field} of a ${kind} is not described`);
+      const isDocumented = field === 'node' || section.includes(`\`${field}\``);
+      assert.ok(isDocumented, `${field} of a ${kind} is not described`);
     }
   }
   for (const field of Object.values(innerSchema).flatMap((fields) => Object.keys(fields))) {

@@ -135,8 +135,8 @@ const events: readonly TraceEvent[] = [
 const head = encodeHeader(header);
 const lines = [head, ...events.map(encodeEvent)];
 
-function faultOf(...wrong: readonly string[]): string {
-  const path = fileOf(wrong);
+function errorOf(...invalidLines: readonly string[]): string {
+  const path = fileOf(invalidLines);
   try {
     for (const _event of readTrace(path).events);
   } catch (error) {
@@ -158,8 +158,8 @@ test('a trace can encode commands that JSON cannot represent', () => {
   const odd = { big: 12n, map: new Map([[1, bytes]]), set: new Set(['a']) };
   const input = { kind: 'propose', requestId: 1 as never, command: odd, bytes: 1 } as const;
   const event: TraceEvent = { timeMs: 0, kind: 'step', node: 'n1', input, state };
-  const told = JSON.parse(encodeEvent(event)).input.command;
-  assert.deepEqual(told, { big: '12', map: [[1, 'AH+A/w==']], set: ['a'] });
+  const encoded = JSON.parse(encodeEvent(event)).input.command;
+  assert.deepEqual(encoded, { big: '12', map: [[1, 'AH+A/w==']], set: ['a'] });
 });
 
 test('trace timestamps are rounded to three decimals', () => {
@@ -168,9 +168,9 @@ test('trace timestamps are rounded to three decimals', () => {
 
 test('each trace event is read with its file and line number', () => {
   const path = fileOf(lines);
-  const places = Array.from(readLocatedTrace(path).events, ({ location }) => location);
+  const locations = Array.from(readLocatedTrace(path).events, ({ location }) => location);
   assert.deepEqual(
-    places,
+    locations,
     events.map((_event, at) => `${path}:${at + 2}`),
   );
 });
@@ -189,7 +189,7 @@ test('a truncated trace line is ignored at the end of the file, but not in the m
   const cut = (lines.at(-1) ?? '').slice(0, 30);
   const path = fileOf([...lines.slice(0, -1), cut], '');
   assert.deepEqual([...readTrace(path).events], events.slice(0, -1));
-  assert.match(faultOf(head, cut, lines[1] ?? ''), /^FILE:2: not a JSON object: \{"timeMs":11/);
+  assert.match(errorOf(head, cut, lines[1] ?? ''), /^FILE:2: not a JSON object: \{"timeMs":11/);
   // The line is complete except for its newline.
   assert.deepEqual([...readTrace(fileOf(lines, '')).events], events);
 });
@@ -215,9 +215,9 @@ test('the trace reader tolerates unknown event kinds and fields', () => {
 });
 
 test('a file that is not a trace is rejected with its name and line', () => {
-  assert.match(faultOf(''), /^FILE:1: not a trace: it does not begin with \{"format"/);
-  assert.match(faultOf('{"time":1,"event":"send"}'), /^FILE:1: not a trace/);
-  assert.match(faultOf('[]'), /^FILE:1: not a trace/);
+  assert.match(errorOf(''), /^FILE:1: not a trace: it does not begin with \{"format"/);
+  assert.match(errorOf('{"time":1,"event":"send"}'), /^FILE:1: not a trace/);
+  assert.match(errorOf('[]'), /^FILE:1: not a trace/);
   assert.throws(() => readTrace(fileOf([], '')), /: not a trace: the file is empty/);
   assert.throws(() => readTrace(directory), /cannot be read/);
   assert.throws(() => readTrace(`${directory}/none`), /none cannot be read: ENOENT/);
@@ -225,16 +225,16 @@ test('a file that is not a trace is rejected with its name and line', () => {
 
 test('a trace of a newer version is rejected with a clear error', () => {
   assert.equal(
-    faultOf(head.replace('"version":1', '"version":2')),
+    errorOf(head.replace('"version":1', '"version":2')),
     'FILE:1: unsupported trace version 2, expected 1; use a newer raftwright',
   );
   assert.match(
-    faultOf(head.replace('"version":1', '"version":"x"')),
+    errorOf(head.replace('"version":1', '"version":"x"')),
     /^FILE:1: unsupported trace version "x"/,
   );
 });
 
-const wrongLines: readonly (readonly [line: string, pattern: RegExp])[] = [
+const malformedLines: readonly (readonly [line: string, pattern: RegExp])[] = [
   ['7', /^FILE:2: not a JSON object: 7$/],
   ['{"timeMs":1}', /^FILE:2: event has no kind/],
   ['{"kind":"crash","node":"n1"}', /^FILE:2: timeMs must be a number$/],
@@ -257,15 +257,15 @@ const wrongLines: readonly (readonly [line: string, pattern: RegExp])[] = [
   ],
 ];
 
-for (const [line, fault] of wrongLines) {
+for (const [line, pattern] of malformedLines) {
   test(`a malformed trace line is rejected: ${line}`, () => {
-    assert.match(faultOf(head, line), fault);
+    assert.match(errorOf(head, line), pattern);
   });
 }
 
 test('a trace header with a missing field is rejected', () => {
   for (const name of ['source', 'level', 'nodes', 'startedAtMs', 'about']) {
     const { [name as 'about']: _left, ...rest } = header;
-    assert.match(faultOf(JSON.stringify(rest)), new RegExp(`^FILE:1: invalid header: ${name} `));
+    assert.match(errorOf(JSON.stringify(rest)), new RegExp(`^FILE:1: invalid header: ${name} `));
   }
 });

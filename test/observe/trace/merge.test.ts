@@ -80,10 +80,10 @@ test('merged traces use the time base of the harness trace, or else of the earli
     '25 crash n2',
     '40 crash n1',
   ]);
-  const bench = traceOf({ source: 'bench', startedAtMs: 1500, about: { seed: '1' } }, [
+  const harness = traceOf({ source: 'bench', startedAtMs: 1500, about: { seed: '1' } }, [
     { timeMs: -490, kind: 'receive', id: 0 },
   ]);
-  const merged = mergeTraces([one, bench, two]);
+  const merged = mergeTraces([one, harness, two]);
   assert.deepEqual(summarize(merged), [
     '-500 crash n1',
     '-490 receive',
@@ -91,7 +91,7 @@ test('merged traces use the time base of the harness trace, or else of the earli
     '-460 crash n1',
   ]);
   assert.deepEqual(merged.header, {
-    ...bench.header,
+    ...harness.header,
     level: 'full',
     nodes: ['n1', 'n2'],
     about: { seed: '1' },
@@ -142,9 +142,9 @@ test("merging does not wait for a message that is missing from the sender's trac
 });
 
 test('traces that cannot belong to the same run are not merged', () => {
-  const bench = traceOf({ source: 'bench' }, []);
+  const harness = traceOf({ source: 'bench' }, []);
   const simulation = traceOf({ source: 'simulation', startedAtMs: null }, []);
-  assert.throws(() => mergeTraces([bench, bench]), /each cover a whole run: bench and bench/);
+  assert.throws(() => mergeTraces([harness, harness]), /each cover a whole run: bench and bench/);
   assert.throws(() => mergeTraces([simulation, traceOf({}, [])]), /virtual time/);
   assert.throws(() => mergeTraces([]), /no traces to merge/);
 });

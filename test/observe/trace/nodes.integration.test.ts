@@ -16,45 +16,45 @@ import {
   tracesAt,
 } from '../../../src/observe/trace/index.ts';
 import {
+  exercised,
   linKv,
   nodeProgram,
   type RunPredicate,
   raftwright,
   resultsOf,
   runHarnessUntil,
-  sound,
   store,
 } from '../../lab/run/harness/run-harness.ts';
-import { Child, type Ended, longTimeoutFlags, run } from '../../support/process.ts';
+import { Child, longTimeoutFlags, type ProcessResult, run } from '../../support/process.ts';
 import { deepTest } from '../../support/tiers.ts';
 
-function count({ events }: Trace, isMeant: (event: TraceEvent) => boolean): number {
+function count({ events }: Trace, matches: (event: TraceEvent) => boolean): number {
   let found = 0;
-  for (const event of events) if (isMeant(event)) found++;
+  for (const event of events) if (matches(event)) found++;
   return found;
 }
 
 const nodes = ['n0', 'n1', 'n2'];
 
-const restarts = sound(/nodes restarted: [1-9]/);
+const restarts = exercised(/nodes restarted: [1-9]/);
 
 deepTest(
   'the traces of killed and partitioned nodes merge and satisfy all invariants',
   async () => {
     const data = mkdtempSync(join(store, 'data-'));
-    const whole = join(data, 'whole.jsonl');
+    const mergedPath = join(data, 'whole.jsonl');
     const flags = [
       ...['--node-count', '3', '--time-limit', '5', '--rate', '150', '--seed', '2'],
-      ...['--nemesis', 'kill,partition', '--nemesis-interval', '0.7', '--trace', whole],
+      ...['--nemesis', 'kill,partition', '--nemesis-interval', '0.7', '--trace', mergedPath],
     ];
-    const judge = (ended: Ended) =>
+    const checkRun = (ended: ProcessResult) =>
       checkTrace(mergeTraces(tracesAt(resultsOf(ended)).map(readLocatedTrace)));
-    const isLively: RunPredicate = (ended) => {
-      const { violation, starts, committed } = judge(ended);
+    const hasEnoughActivity: RunPredicate = (ended) => {
+      const { violation, starts, committed } = checkRun(ended);
       const isEnough = starts > 3 && committed > 50 && ended.status !== 2;
       return violation !== null || ended.status === 1 || isEnough;
     };
-    const ended = await runHarnessUntil(linKv, flags, ['--data-dir', data], isLively);
+    const ended = await runHarnessUntil(linKv, flags, ['--data-dir', data], hasEnoughActivity);
     assert.equal(ended.status, 0, ended.stdout);
     const directory = resultsOf(ended);
     assert.deepEqual(
@@ -62,20 +62,20 @@ deepTest(
       ['trace.jsonl', ...nodes.map((node) => `trace/${node}.jsonl`)],
     );
 
-    const judgement = judge(ended);
-    assert.equal(judgement.violation, null, JSON.stringify(judgement.violation));
-    assert.ok(judgement.hasInvariants);
-    assert.ok(judgement.starts > 3, 'some nodes were restarted');
-    assert.ok(judgement.committed > 50);
+    const result = checkRun(ended);
+    assert.equal(result.violation, null, JSON.stringify(result.violation));
+    assert.ok(result.hasInvariants);
+    assert.ok(result.starts > 3, 'some nodes were restarted');
+    assert.ok(result.committed > 50);
     assert.deepEqual(
-      checkTrace(readLocatedTrace(whole)),
-      judgement,
+      checkTrace(readLocatedTrace(mergedPath)),
+      result,
       'the test harness merges in the same way',
     );
     const checked = await run(raftwright, ['trace', 'check', directory]);
     assert.equal(checked.status, 0, checked.stdout + checked.stderr);
 
-    const merged = readTrace(whole);
+    const merged = readTrace(mergedPath);
     assert.deepEqual([merged.header.source, merged.header.level], ['bench', 'full']);
     const { statistics } = JSON.parse(readFileSync(join(directory, 'results.json'), 'utf8'));
     assert.equal(
@@ -112,19 +112,19 @@ deepTest(
     for (const node of nodes) {
       const trace = readTrace(join(directory, 'trace', `${node}.jsonl`));
       assert.equal(trace.header.level, 'roles');
-      const told: string[] = [];
+      const traced: string[] = [];
       for (const event of trace.events) {
         assert.ok(event.kind === 'start' || event.kind === 'role', event.kind);
-        if (event.kind === 'role') told.push(`${event.role} ${event.term} ${event.reason}`);
+        if (event.kind === 'role') traced.push(`${event.role} ${event.term} ${event.reason}`);
       }
       // Each change was logged to stderr at the time of its trace event, or just before.
       const log = readFileSync(join(directory, 'node-logs', `${node}.log`), 'utf8');
-      const said = log.split('\n').flatMap((line) => {
+      const loggedChanges = log.split('\n').flatMap((line) => {
         const [, role, term, reason] = logged.exec(line) ?? [];
         return role === undefined ? [] : [`${role} ${term} ${reason}`];
       });
-      assert.ok(said.length > 0);
-      assert.deepEqual(told, said);
+      assert.ok(loggedChanges.length > 0);
+      assert.deepEqual(traced, loggedChanges);
     }
   },
 );
@@ -132,22 +132,26 @@ deepTest(
 deepTest('trace checking detects nodes that lose their persistent state', async () => {
   const flags = ['--node-count', '3', '--time-limit', '4', '--rate', '100', '--seed', '4'];
   const kills = ['--nemesis', 'kill', '--nemesis-interval', '0.5'];
-  const whole = join(store, 'forgetful.jsonl');
-  const breachIn = () => checkTrace(readLocatedTrace(whole)).violation;
-  const all = [...flags, ...kills, '--trace', whole];
-  const ended = await runHarnessUntil(linKv, all, ['--in-memory'], () => breachIn() !== null);
-  const breach = breachIn();
-  assert.match(breach?.rule ?? '', /^a node remembers its/, ended.stdout);
-  const checked = await run(raftwright, ['trace', 'check', whole]);
+  const mergedPath = join(store, 'forgetful.jsonl');
+  const findViolation = () => checkTrace(readLocatedTrace(mergedPath)).violation;
+  const all = [...flags, ...kills, '--trace', mergedPath];
+  const ended = await runHarnessUntil(linKv, all, ['--in-memory'], () => findViolation() !== null);
+  const violation = findViolation();
+  assert.match(violation?.rule ?? '', /^a node remembers its/, ended.stdout);
+  const checked = await run(raftwright, ['trace', 'check', mergedPath]);
   assert.equal(checked.status, 1);
   assert.match(checked.stdout, /forgetful\.jsonl:\d+: at .*: a node remembers its .*\(n\d\)/);
 });
 
 test('the test harness writes its own trace even if the nodes write none', async () => {
   const flags = ['--node-count', '3', '--time-limit', '1', '--rate', '50', '--seed', '1'];
-  const whole = join(store, 'bench-only.jsonl');
-  const ended = await runHarnessUntil(nodeProgram('keeper'), [...flags, '--trace', whole], ['own']);
-  const { header } = readTrace(whole);
+  const mergedPath = join(store, 'bench-only.jsonl');
+  const ended = await runHarnessUntil(
+    nodeProgram('keeper'),
+    [...flags, '--trace', mergedPath],
+    ['own'],
+  );
+  const { header } = readTrace(mergedPath);
   assert.equal(header.level, 'roles');
   const checked = await run(raftwright, ['trace', 'check', resultsOf(ended)]);
   assert.equal(checked.status, 254);
@@ -161,15 +165,15 @@ async function runOnce(
   flags: readonly string[] = [],
 ): Promise<Child> {
   const args = ['--trace', path, ...longTimeoutFlags, ...flags];
-  return await askAndKill(new Child(linKv, args, env));
+  return await writeAndKill(new Child(linKv, args, env));
 }
 
-async function askAndKill(child: Child): Promise<Child> {
-  const ask = (body: object): void =>
+async function writeAndKill(child: Child): Promise<Child> {
+  const send = (body: object): void =>
     child.write(`${JSON.stringify({ src: 'c1', dest: 'n1', body })}\n`);
-  ask({ type: 'init', msg_id: 1, node_id: 'n1', node_ids: ['n1'] });
+  send({ type: 'init', msg_id: 1, node_id: 'n1', node_ids: ['n1'] });
   await child.until(({ stdout }) => stdout.includes('init_ok'));
-  ask({ type: 'write', msg_id: 2, key: 1, value: 2 });
+  send({ type: 'write', msg_id: 2, key: 1, value: 2 });
   await child.until(({ stdout }) => stdout.includes('write_ok'));
   child.process.kill('SIGKILL');
   await child.ended;
@@ -183,25 +187,25 @@ deepTest(
   async () => {
     const base = mkdtempSync(join(store, 'alone-'));
     const path = join(base, 'trace.jsonl');
-    const own = join(base, 'trace.n1.jsonl');
+    const nodeTrace = join(base, 'trace.n1.jsonl');
     const data = ['--data-dir', join(base, 'data')];
     await runOnce(path, { RAFTWRIGHT_RUN: 'one' }, data);
-    const first = readFileSync(own, 'utf8');
-    assert.equal(startsIn(own), 1);
-    assert.equal(checkTrace(readLocatedTrace(own)).violation, null);
+    const first = readFileSync(nodeTrace, 'utf8');
+    assert.equal(startsIn(nodeTrace), 1);
+    assert.equal(checkTrace(readLocatedTrace(nodeTrace)).violation, null);
 
     // Simulate a kill in the middle of a line.
-    writeFileSync(own, `${first}{"timeMs":12,"kind":"st`);
+    writeFileSync(nodeTrace, `${first}{"timeMs":12,"kind":"st`);
     await runOnce(path, { RAFTWRIGHT_RUN: 'one' }, data);
-    assert.ok(readFileSync(own, 'utf8').startsWith(first), 'the earlier events are kept');
-    assert.equal(startsIn(own), 2);
-    const judgement = checkTrace(readLocatedTrace(own));
-    assert.equal(judgement.violation, null, JSON.stringify(judgement.violation));
-    assert.ok(judgement.hasInvariants && judgement.committed >= 3);
+    assert.ok(readFileSync(nodeTrace, 'utf8').startsWith(first), 'the earlier events are kept');
+    assert.equal(startsIn(nodeTrace), 2);
+    const result = checkTrace(readLocatedTrace(nodeTrace));
+    assert.equal(result.violation, null, JSON.stringify(result.violation));
+    assert.ok(result.hasInvariants && result.committed >= 3);
 
     await runOnce(path, { RAFTWRIGHT_RUN: 'two' }, data);
-    assert.equal(startsIn(own), 1);
-    assert.equal(readTrace(own).header.about['run'], 'two');
+    assert.equal(startsIn(nodeTrace), 1);
+    assert.equal(readTrace(nodeTrace).header.about['run'], 'two');
   },
 );
 
@@ -230,7 +234,7 @@ test('a node logs a full disk while tracing and keeps serving', async () => {
   const base = mkdtempSync(join(store, 'alone-'));
   // Limit the file size to simulate a full disk.
   const script = `ulimit -f 2; exec '${linKv}' ${longTimeoutFlags.join(' ')} --trace '${join(base, 'trace.jsonl')}'`;
-  const { stderr } = await askAndKill(new Child('/bin/sh', ['-c', script]));
+  const { stderr } = await writeAndKill(new Child('/bin/sh', ['-c', script]));
   assert.match(stderr, /cannot write .*trace\.n1\.jsonl, so tracing is disabled: EFBIG/);
   const trace = readTrace(join(base, 'trace.n1.jsonl'));
   assert.equal(
@@ -255,18 +259,18 @@ test('--trace with a directory writes one file per node, at the selected level',
 });
 
 test('a node without --trace writes no trace and does no tracing work', () => {
-  const wishOf = (args: readonly string[], env: Record<string, string>): unknown => {
+  const traceOptionsOf = (args: readonly string[], env: Record<string, string>): unknown => {
     const flags = parseNodeFlags('lin-kv', args, env);
     return typeof flags === 'string' ? flags : flags.trace;
   };
   // Without a trace option, no observer is called for the core's steps.
-  assert.equal(wishOf([], {}), null);
-  assert.equal(wishOf(['--trace-level', 'roles'], { RAFTWRIGHT_TRACE: '' }), null);
+  assert.equal(traceOptionsOf([], {}), null);
+  assert.equal(traceOptionsOf(['--trace-level', 'roles'], { RAFTWRIGHT_TRACE: '' }), null);
   const env = { RAFTWRIGHT_TRACE: 'there/', RAFTWRIGHT_TRACE_LEVEL: 'roles' };
-  assert.deepEqual(wishOf([], env), { path: 'there/', level: 'roles' });
+  assert.deepEqual(traceOptionsOf([], env), { path: 'there/', level: 'roles' });
   const flags = ['--trace', 'here.jsonl', '--trace-level', 'full'];
   assert.deepEqual(
-    wishOf(flags, env),
+    traceOptionsOf(flags, env),
     { path: 'here.jsonl', level: 'full' },
     'flags override the environment',
   );

@@ -35,13 +35,13 @@ deepTest('simulated runs with crashes replay identically and satisfy all invaria
     const changes = { faultyMs: seed === 327 ? 2500 : 1000, faults };
     const { result, lines } = await simulatedTrace(seed, changes);
     assert.equal(result.verdict, 'valid');
-    const judgement = checkLines(lines);
-    assert.equal(judgement.violation, null, `seed ${seed}`);
-    assert.equal(judgement.steps, result.counts.steps);
-    assert.equal(judgement.leaders, result.counts.elections);
-    assert.equal(judgement.committed, result.counts.committed);
-    assert.ok(judgement.hasInvariants);
-    starts += judgement.starts;
+    const checked = checkLines(lines);
+    assert.equal(checked.violation, null, `seed ${seed}`);
+    assert.equal(checked.steps, result.counts.steps);
+    assert.equal(checked.leaders, result.counts.elections);
+    assert.equal(checked.committed, result.counts.committed);
+    assert.ok(checked.hasInvariants);
+    starts += checked.starts;
   }
   assert.ok(starts > 25, `expected restarts, but got only ${starts} starts`);
 });
@@ -82,7 +82,7 @@ test('a replayed Raft core can be inspected at any event, and matches the traced
   const { lines } = await simulatedTrace(3);
   const { events } = readTrace(fileOf(lines));
   let core: CoreReplay | null = null;
-  let asked = 0;
+  let stepCount = 0;
   for (const event of events) {
     if (!('node' in event) || event.node !== 'n1') continue;
     if (event.kind === 'start') core = new CoreReplay(event);
@@ -90,13 +90,13 @@ test('a replayed Raft core can be inspected at any event, and matches the traced
     if (event.kind !== 'step' || core === null) continue;
     core.step(event);
     assert.deepEqual(summaryOf(core.view), event.state);
-    if (asked++ % 50 > 0) continue;
+    if (stepCount++ % 50 > 0) continue;
     assert.match(
       core.explain(),
       new RegExp(`^n1 is ${event.state.role} in term ${event.state.term};`),
     );
   }
-  assert.ok(asked > 100);
+  assert.ok(stepCount > 100);
 });
 
 /** Returns the lines with one event modified: the `skip`-th of those to which `change` applies. */
@@ -122,7 +122,7 @@ const tamperings: readonly {
   readonly skip?: number;
   readonly rule: RegExp;
   /** Whether the violation is reported at the modified line itself. */
-  readonly isAtOnce?: boolean;
+  readonly isImmediate?: boolean;
 }[] = [
   {
     what: 'a term that a node did not have',
@@ -131,7 +131,7 @@ const tamperings: readonly {
         ? { ...event, state: { ...event.state, term: event.state.term + 1 } }
         : undefined,
     rule: /a replayed core behaves as recorded/,
-    isAtOnce: true,
+    isImmediate: true,
   },
   {
     what: 'an acknowledgement beyond the end of the log',
@@ -172,7 +172,7 @@ const tamperings: readonly {
           }
         : undefined,
     rule: /the network delivers only what was sent/,
-    isAtOnce: true,
+    isImmediate: true,
   },
   {
     what: 'an effect that the core did not emit',
@@ -181,7 +181,7 @@ const tamperings: readonly {
         ? { ...event, effects: event.effects.filter(({ kind }) => kind !== 'apply') }
         : undefined,
     rule: /a replayed core behaves as recorded/,
-    isAtOnce: true,
+    isImmediate: true,
   },
   {
     what: 'a write that never reached the disk',
@@ -204,7 +204,7 @@ const tamperings: readonly {
           }
         : undefined,
     rule: /remembers its term and vote/,
-    isAtOnce: true,
+    isImmediate: true,
   },
 ];
 
@@ -213,14 +213,14 @@ test('trace checking detects a tampered trace', async (t) => {
     faultyMs: 1500,
     faults: { crashEveryMs: 200, downMs: 100 },
   });
-  for (const { what, change, skip = 0, rule, isAtOnce = false } of tamperings) {
+  for (const { what, change, skip = 0, rule, isImmediate = false } of tamperings) {
     await t.test(`trace checking detects ${what}`, () => {
       const changed = tampered(lines, change, skip);
       const { violation } = checkLines(changed.lines);
       assert.ok(violation !== null, 'the tampering was not detected');
       assert.match(violation.rule, rule);
       const line = Number(violation.location.split(':').at(-1));
-      if (isAtOnce) assert.equal(line, changed.at + 1);
+      if (isImmediate) assert.equal(line, changed.at + 1);
       else assert.ok(line > changed.at, `${line} is before ${changed.at + 1}`);
     });
   }

@@ -30,14 +30,14 @@ function parse(lines: readonly string[]): Logged[] {
 
 /** Checks ShiViz's rules: a host's own counter grows by one per event, and no clock refers to an unknown event. */
 function assertConsistent(log: readonly Logged[]): void {
-  const own = new Map<string, number>();
+  const counters = new Map<string, number>();
   for (const { host, clock } of log) {
-    const count = (own.get(host) ?? 0) + 1;
-    own.set(host, count);
+    const count = (counters.get(host) ?? 0) + 1;
+    counters.set(host, count);
     assert.equal(clock[host], count);
     for (const [other, known] of Object.entries(clock)) {
       assert.ok(
-        known <= (own.get(other) ?? 0),
+        known <= (counters.get(other) ?? 0),
         `${host}'s clock refers to a future event of ${other}`,
       );
     }

@@ -38,7 +38,7 @@ export interface RunSummary {
   readonly fault: string | null;
   /** Why a write failed, if one did. */
   readonly failure: string | null;
-  readonly reports: number;
+  readonly acknowledgements: number;
 }
 
 /** Replays the writer process's output into `expected`, to determine what the store must contain. */
@@ -47,7 +47,7 @@ export function recordEvents(expected: ExpectedWrites, lines: readonly string[])
   const saves = new Map<number, ReturnType<ExpectedWrites['submitSnapshot']>>();
   let fault: string | null = null;
   let failure: string | null = null;
-  let reports = 0;
+  let acknowledgements = 0;
   for (const event of lines.map(decodeEvent)) {
     if (event.kind === 'loaded') fault ??= expected.checkLoaded(event.state);
     else if (event.kind === 'write') writes.set(event.id, expected.submit(event.write));
@@ -60,12 +60,12 @@ export function recordEvents(expected: ExpectedWrites, lines: readonly string[])
         if (write !== undefined) failure ??= event.failure;
         continue;
       }
-      reports++;
+      acknowledgements++;
       if (write !== undefined) {
         if (failure !== null) fault ??= `write ${event.id} was reported durable after a failure`;
         if (!expected.acknowledge(write)) fault ??= `write ${event.id} was reported out of order`;
       } else if (saved !== undefined) expected.acknowledgeSnapshot(saved);
     }
   }
-  return { fault, failure, reports };
+  return { fault, failure, acknowledgements };
 }

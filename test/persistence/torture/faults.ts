@@ -10,7 +10,7 @@ import { FileStore } from '../../../src/persistence/file-store.ts';
 import type { StoredState } from '../../../src/persistence/log-store.ts';
 import { nodeDisk } from '../../../src/persistence/node-disk.ts';
 import { StoreRefusal } from '../../../src/persistence/refusal.ts';
-import { type Ended, repositoryFile, run } from '../../support/process.ts';
+import { type ProcessResult, repositoryFile, run } from '../../support/process.ts';
 import { textFormat } from '../text-commands.ts';
 import { decodeEvent, type RunSummary, recordEvents } from './events.ts';
 
@@ -28,39 +28,39 @@ export function buildLibrary(folder: string): Library {
   return { kind: 'none', reason: built.error ? 'gcc not found' : `gcc: ${built.stderr}` };
 }
 
-export function scratchFolder(): string {
+export function createScratchDirectory(): string {
   return mkdtempSync(join(tmpdir(), 'raftwright-torture-'));
 }
 
 export interface FaultRun {
-  readonly ended: Ended;
-  readonly account: RunSummary;
+  readonly exit: ProcessResult;
+  readonly summary: RunSummary;
   /** The system calls on the directory, in order. */
   readonly calls: readonly string[];
   /** The result of reopening the store afterwards. */
-  readonly aftermath:
-    | { readonly kind: 'opened'; readonly fault: string | null; readonly isBeginning: boolean }
+  readonly recovery:
+    | { readonly kind: 'opened'; readonly fault: string | null; readonly isPrefix: boolean }
     | { readonly kind: 'refused'; readonly refusal: StoreRefusal };
 }
 
 /** Runs the writer with an injected fault, then reopens its directory without faults and checks it. */
 export async function runWithFault(library: string, fault: string, seed = 1): Promise<FaultRun> {
-  const folder = scratchFolder();
+  const folder = createScratchDirectory();
   const directory = join(folder, 'data');
   const log = join(folder, 'calls');
   try {
     const program = repositoryFile('dist/test/persistence/torture/writing-node.js');
-    const ended = await run(process.execPath, [program, directory, `${seed}`, '6'], {
+    const exit = await run(process.execPath, [program, directory, `${seed}`, '6'], {
       LD_PRELOAD: library,
       FAULT_DIRECTORY: directory,
       FAULT: fault,
       FAULT_LOG: log,
     });
-    const lines = ended.stdout.split('\n').slice(0, -1);
+    const lines = exit.stdout.split('\n').slice(0, -1);
     const expectedWrites = new ExpectedWrites();
-    const account = recordEvents(expectedWrites, lines);
+    const summary = recordEvents(expectedWrites, lines);
     const calls = existsSync(log) ? readFileSync(log, 'utf8').split('\n').slice(0, -1) : [];
-    return { ended, account, calls, aftermath: await aftermath(directory, expectedWrites, lines) };
+    return { exit, summary, calls, recovery: await aftermath(directory, expectedWrites, lines) };
   } finally {
     rmSync(folder, { recursive: true });
   }
@@ -70,18 +70,18 @@ async function aftermath(
   directory: string,
   expectedWrites: ExpectedWrites,
   lines: readonly string[],
-): Promise<FaultRun['aftermath']> {
+): Promise<FaultRun['recovery']> {
   try {
     const state = await withStore(directory, async (store, loaded) => {
       const fault = expectedWrites.checkLoaded(loaded);
-      if (fault !== null) return { fault, isBeginning: isPrefixState(lines, loaded) };
+      if (fault !== null) return { fault, isPrefix: isPrefixState(lines, loaded) };
       // The store must accept a write, and still have it after a restart.
       const entry = command(expectedWrites.acknowledged.lastIndex + 1, 2 ** 40);
       const nothing = { hardState: null, snapshotChunk: null, truncateFrom: null };
       const write = { ...nothing, entries: [entry] };
       const pending = expectedWrites.submit(write);
       const failure = await new Promise<Error | null>((done) => store.write(write, done));
-      if (failure !== null) return { fault: failure.message, isBeginning: true };
+      if (failure !== null) return { fault: failure.message, isPrefix: true };
       expectedWrites.acknowledge(pending);
       return null;
     });
@@ -89,7 +89,7 @@ async function aftermath(
     const fault = await withStore(directory, async (_, loaded) =>
       expectedWrites.checkLoaded(loaded),
     );
-    return { kind: 'opened', fault, isBeginning: fault === null };
+    return { kind: 'opened', fault, isPrefix: fault === null };
   } catch (error) {
     if (error instanceof StoreRefusal) return { kind: 'refused', refusal: error };
     throw error;
@@ -98,7 +98,7 @@ async function aftermath(
 
 async function withStore<Result>(
   directory: string,
-  live: (store: FileStore<string>, loaded: StoredState<string>) => Promise<Result>,
+  use: (store: FileStore<string>, loaded: StoredState<string>) => Promise<Result>,
 ): Promise<Result> {
   const store = new FileStore<string>({
     disk: nodeDisk(directory),
@@ -108,7 +108,7 @@ async function withStore<Result>(
   });
   const loaded = await store.load();
   try {
-    return await live(store, loaded);
+    return await use(store, loaded);
   } finally {
     await store.close();
   }

@@ -15,13 +15,13 @@ export class KeyValueClient {
     return value;
   }
 
-  noteWritten(key: number, value: number): void {
+  recordAcknowledged(key: number, value: number): void {
     this.acknowledgements++;
     this.acknowledged.set(key, Math.max(value, this.acknowledged.get(key) ?? 0));
   }
 
   /** Checks a key's final value against the writes that were sent and acknowledged. Returns the problem, or null. */
-  fault(key: number, found: number): string | null {
+  checkValue(key: number, found: number): string | null {
     const min = this.acknowledged.get(key) ?? 0;
     const max = this.sent.get(key) ?? 0;
     if (found >= min && found <= max) return null;
@@ -81,18 +81,18 @@ export class LinKvProcess {
     const value = this.#client.nextWrite(key);
     const reply = await this.request('write', { key, value });
     if (reply?.type !== 'write_ok') return false;
-    this.#client.noteWritten(key, value);
+    this.#client.recordAcknowledged(key, value);
     return true;
   }
 
   /** Checks the node's data. Returns the first problem, or null. */
-  async faultOf(keys: readonly number[]): Promise<string | null> {
+  async checkKeys(keys: readonly number[]): Promise<string | null> {
     for (const key of keys) {
       const reply = await this.request('read', { key });
       if (reply?.type !== 'read_ok' && reply?.code !== 20) {
         return `key ${key} cannot be read: ${JSON.stringify(reply)} ${this.child.stderr}`;
       }
-      const fault = this.#client.fault(key, reply.value ?? 0);
+      const fault = this.#client.checkValue(key, reply.value ?? 0);
       if (fault !== null) return fault;
     }
     return null;

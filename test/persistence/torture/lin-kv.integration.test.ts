@@ -10,11 +10,11 @@ import { after, afterEach, test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { createRandom, nextInteger } from '../../../src/raft/index.ts';
 import { run } from '../../support/process.ts';
-import { buildLibrary, scratchFolder } from './faults.ts';
+import { buildLibrary, createScratchDirectory } from './faults.ts';
 import { KeyValueClient, LinKvProcess } from './lin-kv-process.ts';
 
 const tortureSeconds = Number(process.env['TORTURE'] ?? 0);
-const folder = scratchFolder();
+const folder = createScratchDirectory();
 const mounted: string[] = [];
 after(async () => {
   for (const path of mounted) await run('umount', [path]);
@@ -32,7 +32,7 @@ function newDirectory(): string {
   return join(folder, `data${directories++}`);
 }
 
-async function started(
+async function startProcess(
   directory: string,
   client: KeyValueClient,
   env: Record<string, string> = {},
@@ -49,16 +49,19 @@ afterEach(async () => {
 });
 
 /** Starts 16 writers, each with one write in flight. A writer runs until `stop` is called or its write fails. */
-function load(node: LinKvProcess): { stop(): Promise<void>; readonly ended: Promise<unknown> } {
-  let isOver = false;
+function startLoad(node: LinKvProcess): {
+  stop(): Promise<void>;
+  readonly ended: Promise<unknown>;
+} {
+  let isStopped = false;
   const writer = async (number: number): Promise<void> => {
-    while (!isOver && (await node.write(keys[number % keys.length] ?? 0))) {}
+    while (!isStopped && (await node.write(keys[number % keys.length] ?? 0))) {}
   };
   const writers = Promise.all(Array.from({ length: 16 }, (_, number) => writer(number)));
   return {
     ended: writers,
     async stop() {
-      isOver = true;
+      isStopped = true;
       await writers;
     },
   };
@@ -69,21 +72,21 @@ test('lin-kv keeps acknowledged writes when it is killed at random under load', 
   const client = new KeyValueClient();
   const directory = newDirectory();
   const endMs = performance.now() + 1000 * Math.max(2, tortureSeconds);
-  let lives = 0;
+  let kills = 0;
   // A slow machine needs longer to acknowledge enough writes to check.
-  while (performance.now() < endMs || lives < 3 || client.acknowledgements < 100) {
-    const node = await started(directory, client);
-    assert.equal(await node.faultOf(keys), null, `after ${lives} kills`);
-    const { stop } = load(node);
+  while (performance.now() < endMs || kills < 3 || client.acknowledgements < 100) {
+    const node = await startProcess(directory, client);
+    assert.equal(await node.checkKeys(keys), null, `after ${kills} kills`);
+    const { stop } = startLoad(node);
     await sleep(nextInteger(random, 1, 300));
     await node.kill();
     await stop();
-    lives++;
+    kills++;
   }
-  const node = await started(directory, client);
-  assert.equal(await node.faultOf(keys), null, `after ${lives} kills`);
+  const node = await startProcess(directory, client);
+  assert.equal(await node.checkKeys(keys), null, `after ${kills} kills`);
   if (tortureSeconds > 0) {
-    process.stderr.write(`${lives} kills, ${client.acknowledgements} acknowledged writes\n`);
+    process.stderr.write(`${kills} kills, ${client.acknowledgements} acknowledged writes\n`);
   }
 });
 
@@ -101,19 +104,19 @@ test('lin-kv keeps acknowledged writes when system calls fail', { skip }, async 
     const failing = new LinKvProcess(directory, client, env);
     nodes.push(failing);
     const reply = await failing.init();
-    const { stop, ended } = load(failing);
+    const { stop, ended } = startLoad(failing);
     // Other faults may hit an operation that can be retried: preparing the next segment, or saving a snapshot.
-    const isTheEnd = /^fdatasync|\+/.test(fault);
-    await (isTheEnd ? ended : Promise.race([sleep(250), ended]));
-    if (isTheEnd && reply?.type === 'init_ok') {
+    const isFatal = /^fdatasync|\+/.test(fault);
+    await (isFatal ? ended : Promise.race([sleep(250), ended]));
+    if (isFatal && reply?.type === 'init_ok') {
       assert.equal(await failing.write(1), false, `${fault}: no write succeeds after the failure`);
     }
     const { stderr } = failing.child;
     await failing.kill();
     await stop();
-    if (isTheEnd) assert.match(stderr, /EIO|ENOSPC/, fault);
-    const next = await started(directory, client);
-    assert.equal(await next.faultOf(keys), null, fault);
+    if (isFatal) assert.match(stderr, /EIO|ENOSPC/, fault);
+    const next = await startProcess(directory, client);
+    assert.equal(await next.checkKeys(keys), null, fault);
     assert.equal(await next.write(1), true, fault);
     await next.kill();
   }
@@ -122,7 +125,7 @@ test('lin-kv keeps acknowledged writes when system calls fail', { skip }, async 
 test('a second lin-kv process on the same directory fails with an error that names the first', async () => {
   const client = new KeyValueClient();
   const directory = newDirectory();
-  const first = await started(directory, client);
+  const first = await startProcess(directory, client);
   await first.write(1);
   const second = new LinKvProcess(directory, client);
   nodes.push(second);
@@ -131,8 +134,8 @@ test('a second lin-kv process on the same directory fails with an error that nam
   assert.match(refusal?.text ?? '', new RegExp(`in use by process ${first.child.process.pid}\\b`));
   assert.equal(await first.write(1), true);
   await first.kill();
-  const third = await started(directory, client);
-  assert.equal(await third.faultOf(keys), null);
+  const third = await startProcess(directory, client);
+  assert.equal(await third.checkKeys(keys), null);
 });
 
 test('lin-kv reports a clear error if its data directory is a file', async () => {
@@ -161,7 +164,7 @@ test('a full file system stops lin-kv, which recovers once space is freed', asyn
   const small = await mount('size=20m');
   if ('reason' in small) return t.skip(small.reason);
   const client = new KeyValueClient();
-  const node = await started(small.path, client);
+  const node = await startProcess(small.path, client);
   const value = 'x'.repeat(200_000);
   let written = 0;
   while ((await node.request('write', { key: 100, value }))?.type === 'write_ok') written++;
@@ -170,8 +173,8 @@ test('a full file system stops lin-kv, which recovers once space is freed', asyn
   assert.equal(await node.write(1), false);
   await node.kill();
   await run('mount', ['-o', 'remount,size=60m', small.path]);
-  const next = await started(small.path, client);
-  assert.equal(await next.faultOf(keys), null);
+  const next = await startProcess(small.path, client);
+  assert.equal(await next.checkKeys(keys), null);
   const reply = await next.request('read', { key: 100 });
   assert.equal(String(reply?.value).length, 200_000);
   assert.equal(await next.write(1), true);

@@ -23,7 +23,7 @@ import { encodeEvent } from './events.ts';
 
 const [directory = '', seed = '1', rounds = '10'] = process.argv.slice(2);
 const random = createRandom(Number(seed));
-const draw = (limit: number): number => nextInteger(random, 0, limit);
+const randomBelow = (limit: number): number => nextInteger(random, 0, limit);
 const store = new FileStore<string>({
   disk: nodeDisk(directory),
   node: 'n1',
@@ -38,31 +38,31 @@ function emit(event: Parameters<typeof encodeEvent>[0]): void {
   process.stdout.write(`${encodeEvent(event)}\n`);
 }
 
-function report(of: number, failure: Error | null): void {
+function report(operationId: number, failure: Error | null): void {
   hasFailed ||= failure !== null;
-  emit({ kind: 'reported', id: of, failure: failure?.message ?? null });
+  emit({ kind: 'reported', id: operationId, failure: failure?.message ?? null });
 }
 
 function write(parts: Partial<StoreWrite<string>>): Promise<void> {
   const whole = { ...nothing, ...parts };
-  const mine = ++id;
-  emit({ kind: 'write', id: mine, write: whole });
+  const operationId = ++id;
+  emit({ kind: 'write', id: operationId, write: whole });
   return new Promise((resolve) => {
     store.write(whole, (failure) => {
-      report(mine, failure);
+      report(operationId, failure);
       resolve();
     });
   });
 }
 
 function save(index: number): Promise<void> {
-  const mine = ++id;
+  const operationId = ++id;
   const meta = metaAt(index, term);
-  const data = new TextEncoder().encode(`up to ${index} `.repeat(draw(200)));
-  emit({ kind: 'save', id: mine, meta, data });
+  const data = new TextEncoder().encode(`up to ${index} `.repeat(randomBelow(200)));
+  emit({ kind: 'save', id: operationId, meta, data });
   return new Promise((resolve) => {
     store.saveSnapshot(meta, data, (failure) => {
-      emit({ kind: 'reported', id: mine, failure: failure?.message ?? null });
+      emit({ kind: 'reported', id: operationId, failure: failure?.message ?? null });
       if (failure === null && index > 10) store.compact(metaAt(index - 10).index);
       resolve();
     });
@@ -77,28 +77,30 @@ emit({ kind: 'loaded', state });
 let last: number = state.entries.at(-1)?.index ?? 0;
 last = Math.max(last, state.snapshot?.meta.index ?? 0);
 let term: number = state.hardState.currentTerm + 1;
-await write({ hardState: hardState(term, `n${draw(3)}`) });
+await write({ hardState: hardState(term, `n${randomBelow(3)}`) });
 
 for (let round = 0; round < Number(rounds) && !hasFailed; round++) {
   const durable = last;
   const outcomes: Promise<void>[] = [];
-  const saving = draw(4) === 0 && durable > 0 ? save(durable) : null;
-  for (let count = draw(4); count >= 0; count--) {
-    const entries = Array.from({ length: draw(4) }, () =>
-      draw(9) === 0 ? noop(++last, term) : command(++last, term, 'x'.repeat(draw(300))),
+  const saving = randomBelow(4) === 0 && durable > 0 ? save(durable) : null;
+  for (let count = randomBelow(4); count >= 0; count--) {
+    const entries = Array.from({ length: randomBelow(4) }, () =>
+      randomBelow(9) === 0
+        ? noop(++last, term)
+        : command(++last, term, 'x'.repeat(randomBelow(300))),
     );
-    outcomes.push(write({ hardState: draw(5) === 0 ? hardState(++term) : null, entries }));
+    outcomes.push(write({ hardState: randomBelow(5) === 0 ? hardState(++term) : null, entries }));
   }
-  if (draw(5) === 0 && last > durable) {
-    const from = durable + 1 + draw(last - durable);
+  if (randomBelow(5) === 0 && last > durable) {
+    const from = durable + 1 + randomBelow(last - durable);
     const cut = { truncateFrom: metaAt(from).index, entries: [command(from, ++term)] };
     last = from;
     outcomes.push(write(cut));
   }
   await Promise.all(outcomes);
   await saving;
-  if (draw(6) === 0 && !hasFailed) {
-    const data = new TextEncoder().encode('received '.repeat(draw(100)));
+  if (randomBelow(6) === 0 && !hasFailed) {
+    const data = new TextEncoder().encode('received '.repeat(randomBelow(100)));
     const meta = metaAt(last + 3, term);
     await write(chunk(meta, 0, data.subarray(0, 50), false));
     last += 4;

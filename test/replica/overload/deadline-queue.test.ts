@@ -92,17 +92,17 @@ test("a flood from one client does not shed other clients' requests or those wit
   const { clock, send, burst, flood } = setUp();
   await flood(6, 5000);
   const other = send(100, { client: 'b' });
-  const patient = burst(500, 10_000);
+  const longTimeoutRequests = burst(500, 10_000);
   await clock.advance(10_000);
-  assert.deepEqual(outcomesOf([other, ...patient]), ['done']);
+  assert.deepEqual(outcomesOf([other, ...longTimeoutRequests]), ['done']);
 });
 
 test("DeadlineQueue serves the node's internal requests before client requests", async () => {
   const { clock, send } = setUp();
   for (let client = 0; client < 50; client++) send(1000, { client });
-  const own = send(1000, { client: null });
+  const internal = send(1000, { client: null });
   await clock.advance(2 * serviceMs);
-  assert.equal(own.outcome, 'done');
+  assert.equal(internal.outcome, 'done');
 });
 
 test('DeadlineQueue skips cancelled requests', async () => {

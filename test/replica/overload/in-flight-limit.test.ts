@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import { InFlightLimit, type Sample } from '../../../src/replica/overload/in-flight-limit.ts';
 
 /** Returns the in-flight limit after ten round trips at full load. */
-function settled(sampleOf: (bytes: number) => Partial<Sample>): number {
+function convergedLimit(sampleOf: (bytes: number) => Partial<Sample>): number {
   const inFlight = new InFlightLimit(32 * 1024);
   for (let round = 0; round < 10; round++) {
     const { limit } = inFlight;
@@ -20,29 +20,30 @@ function settled(sampleOf: (bytes: number) => Partial<Sample>): number {
 test('the in-flight limit converges to 100 ms of state machine work', () => {
   for (const bytesPerMs of [20, 20_000]) {
     const ms =
-      settled((bytes) => ({ load: { delayMs: bytes / bytesPerMs, ownBytesPerMs: bytesPerMs } })) /
-      bytesPerMs;
+      convergedLimit((bytes) => ({
+        load: { delayMs: bytes / bytesPerMs, ownBytesPerMs: bytesPerMs },
+      })) / bytesPerMs;
     assert.ok(ms >= 100 && ms < 120, `${ms} ms`);
   }
 });
 
 test('on a slow link or disk, the in-flight limit keeps latency at about a third of the timeout', () => {
-  const ms = settled((bytes) => ({ latencyMs: bytes / 1000 })) / 1000;
+  const ms = convergedLimit((bytes) => ({ latencyMs: bytes / 1000 })) / 1000;
   assert.ok(ms > 900 && ms < 1100, `${ms} ms`);
 });
 
 test('a long round trip alone does not limit the work in flight', () => {
-  assert.ok(settled(() => ({ latencyMs: 2000 })) > 1e8);
+  assert.ok(convergedLimit(() => ({ latencyMs: 2000 })) > 1e8);
 });
 
 test('the in-flight limit stays positive after requests time out or have a zero timeout', () => {
   for (const timeoutMs of [0, 3000])
     assert.equal(
-      settled(() => ({ latencyMs: 3000, timeoutMs })),
+      convergedLimit(() => ({ latencyMs: 3000, timeoutMs })),
       32 * 1024,
     );
 });
 
 test("slow commands from other nodes do not starve this node's fast commands", () => {
-  assert.ok(settled(() => ({ load: { delayMs: 500, ownBytesPerMs: 10_000 } })) >= 32 * 1024);
+  assert.ok(convergedLimit(() => ({ load: { delayMs: 500, ownBytesPerMs: 10_000 } })) >= 32 * 1024);
 });

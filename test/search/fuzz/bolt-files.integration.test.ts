@@ -3,8 +3,8 @@
 import assert from 'node:assert/strict';
 import { nextInteger } from '../../../src/raft/index.ts';
 import { BoltError } from '../../../src/store/bolt/index.ts';
-import { contentsOf, written } from '../../store/bolt/files.ts';
-import { several } from './generators.ts';
+import { contentsOf, encodeBoltFile } from '../../store/bolt/files.ts';
+import { randomArray } from './generators.ts';
 import { fuzz } from './harness.ts';
 import { mutateBytes } from './mutators.ts';
 
@@ -13,12 +13,12 @@ fuzz<Uint8Array>({
   file: import.meta.url,
   seeds: 250,
   generate(random) {
-    const sizes = several(random, 100, () => nextInteger(random, 0, 400));
+    const sizes = randomArray(random, 100, () => nextInteger(random, 0, 400));
     const entries = sizes.map((size, at): [string, string] => [
       String(at).padStart(5, '0'),
       'x'.repeat(size),
     ]);
-    const file = written([
+    const file = encodeBoltFile([
       ['a', entries],
       ['b', []],
     ]);

@@ -4,8 +4,8 @@ import assert from 'node:assert/strict';
 import { isJsonObject, type Json, parseJson, stringifyJson } from '../../../src/machine/json.ts';
 import type { Random } from '../../../src/raft/index.ts';
 import { peerMessageKinds } from '../../../src/replica/index.ts';
-import { FedNode, maxLineBytes } from './fed-node.ts';
-import { deepText, happens, jsonText, pick, quoted, several } from './generators.ts';
+import { FuzzedNode, maxLineBytes } from './fed-node.ts';
+import { deepText, jsonText, pick, quoted, randomArray, withProbability } from './generators.ts';
 import { fuzz } from './harness.ts';
 import { mutateBytes, mutateText, splitBytes } from './mutators.ts';
 
@@ -21,29 +21,29 @@ fuzz<Stream>({
   seeds: 8,
   generate(random) {
     let id = 0;
-    const lines = Array.from({ length: 25 }, () => someLine(random, ++id));
+    const lines = Array.from({ length: 25 }, () => randomLine(random, ++id));
     const cuts = splitBytes(random, Buffer.concat(lines)).map((part) => part.length);
-    return { lines, cuts: happens(random, 0.8) ? cuts : [] };
+    return { lines, cuts: withProbability(random, 0.8) ? cuts : [] };
   },
   async check({ lines, cuts }) {
     const bytes = Buffer.concat(lines);
-    const split = await answersTo(cutAt(bytes, cuts));
-    const whole = await answersTo([bytes]);
+    const split = await repliesTo(cutAt(bytes, cuts));
+    const whole = await repliesTo([bytes]);
     assert.deepEqual(split, whole, 'replies must not depend on chunk boundaries');
 
-    for (const [address, expected] of expectedAnswers(bytes)) {
-      const answers = split.get(address) ?? [];
-      assert.equal(answers.length, expected.length, 'expected one reply per request line');
+    for (const [address, expected] of expectedReplies(bytes)) {
+      const replies = split.get(address) ?? [];
+      assert.equal(replies.length, expected.length, 'expected one reply per request line');
       for (const code of expected) {
         assert.ok(
-          code === null || answers.includes(code),
+          code === null || replies.includes(code),
           `expected a reply with error code ${code}`,
         );
       }
-      assert.ok(!answers.includes(13), 'a handler crashed');
+      assert.ok(!replies.includes(13), 'a handler crashed');
     }
-    const unasked = [...split.keys()].filter((address) => !expectedAnswers(bytes).has(address));
-    assert.deepEqual(unasked, [], 'every reply must match a request');
+    const unsolicited = [...split.keys()].filter((address) => !expectedReplies(bytes).has(address));
+    assert.deepEqual(unsolicited, [], 'every reply must match a request');
   },
 });
 
@@ -56,19 +56,19 @@ function cutAt(bytes: Buffer, cuts: readonly number[]): Buffer[] {
   return [...parts, bytes.subarray(from)];
 }
 
-type Answers = Map<string, (number | null)[]>;
+type Replies = Map<string, (number | null)[]>;
 
-function add(answers: Answers, src: string, id: unknown, code: number | null): void {
+function add(replies: Replies, src: string, id: unknown, code: number | null): void {
   const address = JSON.stringify([src, id]);
-  answers.set(address, [...(answers.get(address) ?? []), code]);
+  replies.set(address, [...(replies.get(address) ?? []), code]);
 }
 
 /**
  * Feeds the chunks to a node, and returns each client's replies as error codes (null for success). Also checks that the
  * node still serves requests afterwards.
  */
-async function answersTo(chunks: readonly Uint8Array[]): Promise<Answers> {
-  const node = await FedNode.start(['n1']);
+async function repliesTo(chunks: readonly Uint8Array[]): Promise<Replies> {
+  const node = await FuzzedNode.start(['n1']);
   await node.feed(chunks);
   // The last line may lack its newline.
   await node.feed([Buffer.from('\n')]);
@@ -88,34 +88,35 @@ async function answersTo(chunks: readonly Uint8Array[]): Promise<Answers> {
     'the node must still serve requests',
   );
   assert.deepEqual(node.halts, [], 'the node must not halt');
-  const answers: Answers = new Map();
+  const replies: Replies = new Map();
   for (const { dest, body } of node.messages.slice(1, before)) {
     const code = body.type === 'error' ? Number(body['code']) : null;
     if (code !== null)
       assert.equal(typeof body['text'], 'string', 'an error reply must have a text field');
-    add(answers, dest, body['in_reply_to'], code);
+    add(replies, dest, body['in_reply_to'], code);
   }
   await node.end();
-  return answers;
+  return replies;
 }
 
 /** The clients that must get a reply, each with the expected error code, or null if several replies are valid. */
-function expectedAnswers(bytes: Buffer): Answers {
-  const answers: Answers = new Map();
+function expectedReplies(bytes: Buffer): Replies {
+  const replies: Replies = new Map();
   for (const row of bytes.toString('latin1').split('\n')) {
     const line = Buffer.from(row, 'latin1');
     const text = line.toString('utf8');
-    const { value, isTooMuch } = readOrNull(text);
+    const { value, exceedsLimits } = readOrNull(text);
     if (line.length > 4 * maxLineBytes || !isJsonObject(value) || !isJsonObject(value['body']))
       continue;
     const { src, dest, body } = value;
     if (typeof src !== 'string' || src === '' || typeof dest !== 'string' || dest === '') continue;
     const id = body['msg_id'];
     if (!Number.isSafeInteger(id) || body['in_reply_to'] !== undefined) continue;
-    const isUnreadable = isTooMuch || line.length > maxLineBytes || !Buffer.from(text).equals(line);
-    add(answers, src, id, isUnreadable ? 12 : codeFor(body));
+    const isUnreadable =
+      exceedsLimits || line.length > maxLineBytes || !Buffer.from(text).equals(line);
+    add(replies, src, id, isUnreadable ? 12 : codeFor(body));
   }
-  return answers;
+  return replies;
 }
 
 /** The error code that this request must get, or null if several replies are valid. */
@@ -133,19 +134,19 @@ function codeFor(body: { readonly [member: string]: Json }): number | null {
 }
 
 /** Parses a line. The sender is identifiable even if the JSON exceeds a node's nesting or number limits. */
-function readOrNull(text: string): { readonly value: Json; readonly isTooMuch: boolean } {
+function readOrNull(text: string): { readonly value: Json; readonly exceedsLimits: boolean } {
   try {
-    return { value: parseJson(text), isTooMuch: false };
+    return { value: parseJson(text), exceedsLimits: false };
   } catch {
     try {
-      return { value: JSON.parse(text), isTooMuch: true };
+      return { value: JSON.parse(text), exceedsLimits: true };
     } catch {
-      return { value: null, isTooMuch: false };
+      return { value: null, exceedsLimits: false };
     }
   }
 }
 
-const words = [
+const tokens = [
   ...['"msg_id":', '"in_reply_to":1', '"src":', '"dest":', '"body":', '"type":', '"read"'],
   ...[
     '"write"',
@@ -159,20 +160,20 @@ const words = [
 ];
 
 /** Generates a terminated line: a valid request, a mutated one, or garbage. */
-function someLine(random: Random, id: number): Buffer {
+function randomLine(random: Random, id: number): Buffer {
   const end = pick(random, '\n', '\n', '\n', '\r\n', '\n\n');
   const kind = pick(random, 0, 1, 2, 3, 4, 5);
   if (kind === 0) return Buffer.from(`${jsonText(random).slice(0, 9000)}${end}`);
   const line = request(random, id);
-  if (kind === 1) return Buffer.from(`${mutateText(random, line, words)}${end}`);
+  if (kind === 1) return Buffer.from(`${mutateText(random, line, tokens)}${end}`);
   if (kind === 2) return mutateBytes(random, Buffer.from(`${line}${end}`));
   return Buffer.from(`${line}${end}`);
 }
 
 function request(random: Random, id: number): string {
   const json = (): string =>
-    happens(random, 0.4) ? jsonText(random, 2) : pick(random, '1', '"k"');
-  const key = happens(random, 0.03) ? deepText(random, [490, 498]) : json();
+    withProbability(random, 0.4) ? jsonText(random, 2) : pick(random, '1', '"k"');
+  const key = withProbability(random, 0.03) ? deepText(random, [490, 498]) : json();
   const type = pick(
     random,
     ...['read', 'write', 'cas', 'read', 'write', 'cas', 'echo', 'init', '__proto__', 'constructor'],
@@ -186,14 +187,16 @@ function request(random: Random, id: number): string {
     `"value":${json()}`,
     `"from":${json()}`,
     `"to":${json()}`,
-    ...several(random, 1, () => `"in_reply_to":${pick(random, '1', '"x"', 'null', '1.0')}`).slice(
-      happens(random, 0.2) ? 0 : 1,
-    ),
-    ...several(random, 1, () => `"create_if_not_exists":${create}`),
-    ...several(random, 2, () => `${quoted(random, pick(random, '__proto__', 'x'))}:${json()}`),
+    ...randomArray(
+      random,
+      1,
+      () => `"in_reply_to":${pick(random, '1', '"x"', 'null', '1.0')}`,
+    ).slice(withProbability(random, 0.2) ? 0 : 1),
+    ...randomArray(random, 1, () => `"create_if_not_exists":${create}`),
+    ...randomArray(random, 2, () => `${quoted(random, pick(random, '__proto__', 'x'))}:${json()}`),
   ];
   // Usually keep the sender identifiable, however invalid the rest is.
-  const members = all.filter((_, at) => at === 1 || happens(random, 0.95));
+  const members = all.filter((_, at) => at === 1 || withProbability(random, 0.95));
   const src = stringifyJson(pick(random, 'c1', 'c2', 'n1', '__proto__', '\ud800', 'é'));
   return `{"src":${src},"dest":"n1","body":{${members.join(',')}}}`;
 }

@@ -15,7 +15,7 @@ export const maxLineBytes = 2000;
 /** A request is answered within this time. */
 const requestTimeoutMs = 60;
 
-export class FedNode {
+export class FuzzedNode {
   readonly streamed: StreamedNode;
   readonly clock: VirtualClock;
   readonly halts: string[] = [];
@@ -51,8 +51,8 @@ export class FedNode {
   }
 
   /** Starts n1 in a cluster of the given nodes. */
-  static async start(nodeIds: readonly string[]): Promise<FedNode> {
-    const node = new FedNode();
+  static async start(nodeIds: readonly string[]): Promise<FuzzedNode> {
+    const node = new FuzzedNode();
     node.streamed.send({ type: 'init', msg_id: 1, node_id: 'n1', node_ids: nodeIds }, 'c0');
     await node.clock.advance(0);
     // Long enough for a single node to elect itself.

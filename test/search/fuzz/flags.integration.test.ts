@@ -8,7 +8,14 @@ import { parseTestFlags } from '../../../src/lab/cli/test-command.ts';
 import { main } from '../../../src/main.ts';
 import type { Random } from '../../../src/raft/index.ts';
 import { repositoryFile } from '../../support/process.ts';
-import { falseNumerals, happens, oddNumerals, pick, several, someText } from './generators.ts';
+import {
+  edgeCaseNumerals,
+  invalidNumerals,
+  pick,
+  randomArray,
+  randomText,
+  withProbability,
+} from './generators.ts';
 import { fuzz } from './harness.ts';
 import { mutateText } from './mutators.ts';
 
@@ -20,7 +27,7 @@ const testFlags = [
 ];
 
 /** Realistic arguments. */
-const plausible: readonly (readonly string[])[] = [
+const plausibleArguments: readonly (readonly string[])[] = [
   ['-w', 'lin-kv'],
   ...['4n', '2n', '5n', '10', '12', '20', '3'].map((it) => ['--concurrency', it]),
   ...['1', '3', '5', '1000', '0'].map((it) => ['--node-count', it]),
@@ -45,23 +52,25 @@ const values = [
 
 const files = ['bin/lin-kv', 'package.json', 'README.md', 'src', 'no-such.edn'].map(repositoryFile);
 
-function someValue(random: Random): string {
+function randomValue(random: Random): string {
   const kind = pick(random, 0, 0, 0, 1, 2);
   if (kind === 0) return pick(random, ...values);
-  if (kind === 1) return pick(random, ...oddNumerals, ...falseNumerals);
-  return someText(random).slice(0, 2000);
+  if (kind === 1) return pick(random, ...edgeCaseNumerals, ...invalidNumerals);
+  return randomText(random).slice(0, 2000);
 }
 
-function someArguments(random: Random, flags: readonly string[]): string[] {
-  return several(random, 5, () => {
-    if (flags === testFlags && happens(random, 0.7)) return pick(random, ...plausible);
+function randomArguments(random: Random, flags: readonly string[]): string[] {
+  return randomArray(random, 5, () => {
+    if (flags === testFlags && withProbability(random, 0.7))
+      return pick(random, ...plausibleArguments);
     const kind = pick(random, 0, 1, 2, 3, 4, 5);
     const flag = pick(random, ...flags);
     if (kind === 0) return [flag];
-    if (kind === 1) return [`${flag}=${someValue(random)}`];
+    if (kind === 1) return [`${flag}=${randomValue(random)}`];
     if (kind === 2) return [mutateText(random, flag, flags)];
-    if (kind === 3) return [pick(random, someValue(random), '--', '-', '--=', '--no-help', '-wx')];
-    return [flag, someValue(random)];
+    if (kind === 3)
+      return [pick(random, randomValue(random), '--', '-', '--=', '--no-help', '-wx')];
+    return [flag, randomValue(random)];
   }).flat();
 }
 
@@ -82,18 +91,18 @@ function checkMessage(error: unknown): void {
 }
 
 /** Runs the CLI, and returns its exit status and output. */
-async function runQuietly(args: readonly string[]): Promise<{ status: number; said: string }> {
+async function runQuietly(args: readonly string[]): Promise<{ status: number; output: string }> {
   const { stdout, stderr } = process;
   const writes = [stdout.write, stderr.write] as const;
-  let said = '';
-  const take = (text: string): boolean => {
-    said += text;
+  let output = '';
+  const capture = (text: string): boolean => {
+    output += text;
     return true;
   };
-  stdout.write = take as typeof stdout.write;
-  stderr.write = take as typeof stderr.write;
+  stdout.write = capture as typeof stdout.write;
+  stderr.write = capture as typeof stderr.write;
   try {
-    return { status: await main(args), said };
+    return { status: await main(args), output };
   } finally {
     [stdout.write, stderr.write] = writes;
   }
@@ -104,23 +113,25 @@ fuzz<string[]>({
   file: import.meta.url,
   seeds: 375,
   generate(random) {
-    const command = pick(random, 'test', 'test', 'check', 'help', '--help', someText(random));
-    if (happens(random, 0.2))
-      return ['check', pick(random, ...files, someText(random)), '--strict'];
-    const args = someArguments(random, testFlags);
-    return happens(random, 0.95) ? [command, ...args] : args;
+    const command = pick(random, 'test', 'test', 'check', 'help', '--help', randomText(random));
+    if (withProbability(random, 0.2))
+      return ['check', pick(random, ...files, randomText(random)), '--strict'];
+    const args = randomArguments(random, testFlags);
+    return withProbability(random, 0.95) ? [command, ...args] : args;
   },
   async check(args) {
     // Long-running commands are not executed. The targets below fuzz only their flag parsing.
     if (args[0] === 'test' && !args.some((arg) => ['--help', '-h', '--strict'].includes(arg)))
       return;
     if (args[0] === 'test' && args.includes('--')) return;
-    const { status, said } = await runQuietly(args);
+    const { status, output } = await runQuietly(args);
     assert.ok([0, 254].includes(status), `unexpected exit status ${status}`);
-    assert.ok(said.trim() !== '', 'the CLI must print a message');
-    assert.doesNotMatch(said, /^\s+at .*[:(]\d+/m, 'the CLI must not print a stack trace');
-    const isAsked = ['help', '-h', '--help', '--version'].some((word) => args.includes(word));
-    assert.ok(status === 254 || isAsked, 'invalid arguments must exit with status 254');
+    assert.ok(output.trim() !== '', 'the CLI must print a message');
+    assert.doesNotMatch(output, /^\s+at .*[:(]\d+/m, 'the CLI must not print a stack trace');
+    const isHelpOrVersion = ['help', '-h', '--help', '--version'].some((word) =>
+      args.includes(word),
+    );
+    assert.ok(status === 254 || isHelpOrVersion, 'invalid arguments must exit with status 254');
   },
 });
 
@@ -129,8 +140,8 @@ fuzz<string[]>({
   file: import.meta.url,
   seeds: 625,
   generate(random) {
-    const args = someArguments(random, testFlags);
-    return happens(random, 0.7) ? ['--bin', repositoryFile('bin/lin-kv'), ...args] : args;
+    const args = randomArguments(random, testFlags);
+    return withProbability(random, 0.7) ? ['--bin', repositoryFile('bin/lin-kv'), ...args] : args;
   },
   check(args) {
     let flags: ReturnType<typeof parseTestFlags>;
@@ -159,7 +170,7 @@ fuzz<string[]>({
   name: 'fuzzed node flags are rejected or parsed within their limits',
   file: import.meta.url,
   seeds: 250,
-  generate: (random) => someArguments(random, nodeFlags),
+  generate: (random) => randomArguments(random, nodeFlags),
   async check(args) {
     let flags: ReturnType<typeof parseNodeFlags>;
     try {

@@ -10,7 +10,7 @@ import process from 'node:process';
 import { test } from 'node:test';
 import { fileURLToPath } from 'node:url';
 import { createRandom, type Random } from '../../../src/raft/index.ts';
-import { cpuMs, work } from '../../support/cost.ts';
+import { cpuMs, referenceWorkload } from '../../support/cost.ts';
 import { describe, shrink } from './shrink.ts';
 import { Watchdog } from './watchdog.ts';
 
@@ -37,18 +37,18 @@ export function fuzz<Input>(target: Target<Input>): void {
 async function run<Input>(target: Target<Input>): Promise<void> {
   const { name, generate } = target;
   const only = process.env['FUZZ_SEED'];
-  const wanted = process.env['FUZZ_SEEDS'];
+  const seedCount = process.env['FUZZ_SEEDS'];
   const [first, last] =
-    only === undefined ? [1, Number(wanted ?? target.seeds)] : [Number(only), Number(only)];
+    only === undefined ? [1, Number(seedCount ?? target.seeds)] : [Number(only), Number(only)];
   if (!(first >= 0 && last >= first)) throw new Error('FUZZ_SEED and FUZZ_SEEDS must be numbers');
   const watchdog = new Watchdog(name, commandFor(target, 'SEED'));
   try {
     let lastProgressMs = performance.now();
     for (let seed = first; seed <= last; seed++) {
       const input = generate(createRandom(seed));
-      const fault = await watchdog.watch(seed, () => runOracle(target, input));
-      if (fault !== null) throw await report(target, seed, input, fault, watchdog);
-      if (wanted !== undefined && performance.now() - lastProgressMs > 5000) {
+      const failure = await watchdog.watch(seed, () => runOracle(target, input));
+      if (failure !== null) throw await report(target, seed, input, failure, watchdog);
+      if (seedCount !== undefined && performance.now() - lastProgressMs > 5000) {
         lastProgressMs = performance.now();
         process.stderr.write(`${name}: ${seed} of ${last} seeds\n`);
       }
@@ -64,7 +64,7 @@ async function runOracle<Input>({ check }: Target<Input>, input: Input): Promise
     // Clone the input, so that the check cannot modify it before shrinking.
     const ms = await cpuMs(() => check(structuredClone(input)));
     // Measure the reference workload only for slow inputs, because most inputs are much cheaper than it.
-    const isTooLong = ms > 1000 && ms > maxCpuFactor * (await cpuMs(work));
+    const isTooLong = ms > 1000 && ms > maxCpuFactor * (await cpuMs(referenceWorkload));
     return isTooLong ? new Error(`the input takes too long: ${Math.round(ms)} ms`) : null;
   } catch (error) {
     return error instanceof Error ? error : new Error(`thrown: ${String(error)}`);
@@ -75,17 +75,17 @@ async function report<Input>(
   target: Target<Input>,
   seed: number,
   input: Input,
-  fault: Error,
+  failure: Error,
   watchdog: Watchdog,
 ): Promise<Error> {
-  const small = await shrink(input, async (candidate) => {
+  const shrunk = await shrink(input, async (candidate) => {
     const other = await watchdog.watch(seed, () => runOracle(target, candidate));
-    return other !== null && kindOf(other) === kindOf(fault);
+    return other !== null && kindOf(other) === kindOf(failure);
   });
-  const last = (await runOracle(target, small)) ?? fault;
+  const last = (await runOracle(target, shrunk)) ?? failure;
   const text = [
     `${target.name}, seed ${seed}: ${last.message}`,
-    `input: ${describe(small)}`,
+    `input: ${describe(shrunk)}`,
     `reproduce: ${commandFor(target, seed)}`,
     ...(last.stack ?? '').split('\n').filter((row) => row.startsWith('    at ')),
   ].join('\n');

@@ -11,17 +11,17 @@ import {
   type Value,
 } from '../../../src/lab/check/checker/index.ts';
 import { nextInteger, type Random } from '../../../src/raft/index.ts';
-import { deepText, falseNumerals, happens, pick } from './generators.ts';
+import { deepText, invalidNumerals, pick, withProbability } from './generators.ts';
 import { fuzz } from './harness.ts';
-import { asEdn, asJsonl, type Event, someEvents } from './history-grammar.ts';
+import { asEdn, asJsonl, type Event, randomEvents } from './history-grammar.ts';
 import { mutateText } from './mutators.ts';
 
 const maxConfigurations = 2000;
 
-type Read = { readonly history: History } | { readonly fault: MalformedHistory };
+type ParseResult = { readonly history: History } | { readonly fault: MalformedHistory };
 
 /** Runs a parser, and captures its MalformedHistory error. */
-function attempt(read: () => History): Read {
+function attempt(read: () => History): ParseResult {
   try {
     return { history: read() };
   } catch (error) {
@@ -30,8 +30,8 @@ function attempt(read: () => History): Read {
   }
 }
 
-const readJsonl = (text: string): Read => attempt(() => readJsonlHistory(text.split('\n')));
-const readEdn = (text: string): Read => attempt(() => readJepsenHistory(text));
+const readJsonl = (text: string): ParseResult => attempt(() => readJsonlHistory(text.split('\n')));
+const readEdn = (text: string): ParseResult => attempt(() => readJepsenHistory(text));
 
 /** Returns a history's operations. Values with format-specific notation are replaced by sequence numbers. */
 function shapeOf({ keys }: History): readonly unknown[] {
@@ -98,8 +98,8 @@ fuzz<Event[]>({
   file: import.meta.url,
   seeds: 250,
   generate(random) {
-    const events = someEvents(random);
-    return happens(random, 0.4) ? mutateEvents(random, events) : events;
+    const events = randomEvents(random);
+    return withProbability(random, 0.4) ? mutateEvents(random, events) : events;
   },
   check(events) {
     // Shrinking may have removed required fields.
@@ -111,12 +111,12 @@ fuzz<Event[]>({
       assert.equal(edn.fault.line, jsonl.fault.line, 'both parsers must report the same line');
       assert.equal(
         jsonl.fault.line,
-        faultyLine(events),
+        firstInvalidLine(events),
         'the error must name the first invalid line',
       );
       return;
     }
-    assert.equal(faultyLine(events), null, 'an invalid history must be rejected');
+    assert.equal(firstInvalidLine(events), null, 'an invalid history must be rejected');
     assert.deepEqual(
       shapeOf(edn.history),
       shapeOf(jsonl.history),
@@ -136,7 +136,7 @@ fuzz<Event[]>({
 });
 
 /** The first invalid line; undefined if the history as a whole is invalid, and null if it is valid. */
-function faultyLine(events: readonly Event[]): number | undefined | null {
+function firstInvalidLine(events: readonly Event[]): number | undefined | null {
   const running = new Map<unknown, Event>();
   const types = ['invoke', 'ok', 'fail', 'info'];
   const text = JSON.stringify;
@@ -148,15 +148,15 @@ function faultyLine(events: readonly Event[]): number | undefined | null {
     if (!(process >= 0 && process < 2 ** 53)) return at + 1;
     if (!types.includes(type) || !['read', 'write', 'cas'].includes(f)) return at + 1;
     count++;
-    const asked = running.get(process);
-    if ((type === 'invoke') === (asked !== undefined)) return at + 1;
-    if (asked === undefined) {
+    const invocation = running.get(process);
+    if ((type === 'invoke') === (invocation !== undefined)) return at + 1;
+    if (invocation === undefined) {
       running.set(process, event);
       continue;
     }
-    if (asked.f !== f || text(asked.key) !== text(event.key)) return at + 1;
-    const isKnown = type === 'ok' && (f !== 'read' || asked.value !== null);
-    if (isKnown && text(asked.value) !== text(event.value)) return at + 1;
+    if (invocation.f !== f || text(invocation.key) !== text(event.key)) return at + 1;
+    const isKnown = type === 'ok' && (f !== 'read' || invocation.value !== null);
+    if (isKnown && text(invocation.value) !== text(event.value)) return at + 1;
     running.delete(process);
   }
   return count === 0 ? undefined : null;
@@ -198,7 +198,7 @@ function observed(error: number | undefined): string | undefined {
   return error === 22 ? 'precondition-failed' : error === 20 ? 'key-does-not-exist' : undefined;
 }
 
-const words = [
+const tokens = [
   ...[
     '"process":',
     '"type":"ok"',
@@ -223,39 +223,43 @@ const words = [
     'nil',
     ':',
   ],
-  ...['#:a{', '^{', '@', "'", '`', ...falseNumerals],
+  ...['#:a{', '^{', '@', "'", '`', ...invalidNumerals],
 ];
 
-function someCorruptedText(random: Random, text: string): string {
-  let spoiltText = text;
-  do spoiltText = mutateText(random, spoiltText, words);
-  while (happens(random, 0.3));
+function corruptText(random: Random, text: string): string {
+  let corrupted = text;
+  do corrupted = mutateText(random, corrupted, tokens);
+  while (withProbability(random, 0.3));
   const kind = nextInteger(random, 0, 20);
-  if (kind > 2) return spoiltText;
+  if (kind > 2) return corrupted;
   const pattern = kind === 0 ? /\n/g : /"value":|:value \[?/g;
-  const places = [...spoiltText.matchAll(pattern)].map((it) => it.index + it[0].length);
-  if (places.length === 0) return spoiltText;
-  const at = pick(random, ...places);
+  const offsets = [...corrupted.matchAll(pattern)].map((it) => it.index + it[0].length);
+  if (offsets.length === 0) return corrupted;
+  const at = pick(random, ...offsets);
   if (kind === 0)
-    return `${spoiltText.slice(0, at)}${pick(random, '\n', ' \r\n')}${spoiltText.slice(at)}`;
-  const odd = kind === 1 ? deepText(random, [200]) : `${pick(random, ...words)} `;
-  return spoiltText.slice(0, at) + odd + spoiltText.slice(at);
+    return `${corrupted.slice(0, at)}${pick(random, '\n', ' \r\n')}${corrupted.slice(at)}`;
+  const odd = kind === 1 ? deepText(random, [200]) : `${pick(random, ...tokens)} `;
+  return corrupted.slice(0, at) + odd + corrupted.slice(at);
 }
 
 fuzz<string>({
   name: 'a corrupted JSON history is rejected at the invalid line, or checked completely',
   file: import.meta.url,
   seeds: 250,
-  generate: (random) => someCorruptedText(random, asJsonl(someEvents(random))),
+  generate: (random) => corruptText(random, asJsonl(randomEvents(random))),
   check(text) {
     const lines = text.split('\n');
     const read = readJsonl(text);
     if ('history' in read) {
-      const events = lines.filter((line, at) => line.trim() !== '' && isOfClient(line, at));
-      const told = read.history.keys.flatMap(({ operations }) => operations);
-      const completed = told.filter((it) => it.completed !== undefined).length;
-      assert.equal(told.length + completed, events.length, 'every client event must be parsed');
-      assert.ok(!lines.some(hasRepeatedMember), 'duplicate JSON keys must be rejected');
+      const events = lines.filter((line, at) => line.trim() !== '' && isClientEvent(line, at));
+      const parsedOperations = read.history.keys.flatMap(({ operations }) => operations);
+      const completed = parsedOperations.filter((it) => it.completed !== undefined).length;
+      assert.equal(
+        parsedOperations.length + completed,
+        events.length,
+        'every client event must be parsed',
+      );
+      assert.ok(!lines.some(hasDuplicateKey), 'duplicate JSON keys must be rejected');
       verdictsOf(read.history);
       return;
     }
@@ -275,7 +279,7 @@ fuzz<string>({
   },
 });
 
-function hasRepeatedMember(line: string): boolean {
+function hasDuplicateKey(line: string): boolean {
   const open: (Set<string> | null)[] = [];
   for (const [token, quoted, colon] of line.matchAll(/("(?:[^"\\]|\\.)*")(\s*:)?|[{}[\]]/g)) {
     if (token === '{' || token === '[') open.push(token === '{' ? new Set() : null);
@@ -290,7 +294,7 @@ function hasRepeatedMember(line: string): boolean {
   return false;
 }
 
-function isOfClient(line: string, at: number): boolean {
+function isClientEvent(line: string, at: number): boolean {
   const text = at === 0 && line.startsWith('\ufeff') ? line.slice(1) : line;
   return (JSON.parse(text) as { process?: unknown }).process !== 'nemesis';
 }
@@ -300,8 +304,8 @@ fuzz<string>({
   file: import.meta.url,
   seeds: 250,
   generate(random) {
-    const text = asEdn(someEvents(random));
-    return someCorruptedText(random, happens(random, 0.3) ? `[${text}]` : text);
+    const text = asEdn(randomEvents(random));
+    return corruptText(random, withProbability(random, 0.3) ? `[${text}]` : text);
   },
   check(text) {
     const read = readEdn(text);

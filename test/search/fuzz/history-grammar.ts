@@ -1,7 +1,7 @@
 /** Generates random histories of client operations, and formats them as JSON Lines or EDN. */
 
 import { nextInteger, type Random } from '../../../src/raft/index.ts';
-import { happens, oddNames, pick, several } from './generators.ts';
+import { pick, randomArray, specialNames, withProbability } from './generators.ts';
 
 export interface Event {
   readonly process: number | 'nemesis';
@@ -13,40 +13,40 @@ export interface Event {
 }
 
 /** Generates a value that both JSON and EDN can represent, with the same equality semantics. */
-function someValue(random: Random, depth = 1): unknown {
+function randomValue(random: Random, depth = 1): unknown {
   const kind = nextInteger(random, 0, depth > 0 ? 12 : 10);
   if (kind < 6) return nextInteger(random, -1, 3);
   if (kind === 6) return pick(random, 2 ** 53 - 1, -(2 ** 53) + 1, 2 ** 31);
   if (kind === 7) return pick(random, true, false);
-  if (kind < 10) return pick(random, 'a', '1', ' "\\\n;,\u2028é😀', '', ...oddNames);
-  const parts = several(random, 3, () => someValue(random, depth - 1));
+  if (kind < 10) return pick(random, 'a', '1', ' "\\\n;,\u2028é😀', '', ...specialNames);
+  const parts = randomArray(random, 3, () => randomValue(random, depth - 1));
   if (kind === 10) return parts;
-  return Object.fromEntries(parts.map((part, at) => [oddNames[at] ?? '', part]));
+  return Object.fromEntries(parts.map((part, at) => [specialNames[at] ?? '', part]));
 }
 
-interface Running {
+interface PendingOperation {
   readonly f: 'read' | 'write' | 'cas';
   readonly key: unknown;
   readonly value: unknown;
 }
 
 /** Generates register events, some with wrong results. Each operation takes effect at its completion. */
-export function someEvents(random: Random): Event[] {
+export function randomEvents(random: Random): Event[] {
   const events: Event[] = [];
-  const keys = [someValue(random), ...several(random, 2, () => someValue(random))];
-  const values = [null, someValue(random), someValue(random), 1];
+  const keys = [randomValue(random), ...randomArray(random, 2, () => randomValue(random))];
+  const values = [null, randomValue(random), randomValue(random), 1];
   const registers = new Map<string, unknown>();
-  const running = new Map<number, Running>();
+  const running = new Map<number, PendingOperation>();
   const value = (): unknown => pick(random, ...values);
-  let fresh = 4;
+  let nextProcess = 4;
   for (let at = 0; at < nextInteger(random, 1, 40); at++) {
-    if (happens(random, 0.04)) {
+    if (withProbability(random, 0.04)) {
       events.push({ process: 'nemesis', type: 'info', f: 'stop', key: null, value: value() });
     }
-    const process = nextInteger(random, fresh - 4, fresh);
+    const process = nextInteger(random, nextProcess - 4, nextProcess);
     const it = running.get(process);
     if (it === undefined) {
-      const f = pick<Running['f']>(random, 'read', 'write', 'cas');
+      const f = pick<PendingOperation['f']>(random, 'read', 'write', 'cas');
       const argument = f === 'read' ? null : f === 'cas' ? [value(), value()] : value();
       const invoked = { f, key: pick(random, ...keys), value: argument };
       running.set(process, invoked);
@@ -54,37 +54,37 @@ export function someEvents(random: Random): Event[] {
       continue;
     }
     running.delete(process);
-    if (happens(random, 0.1)) {
+    if (withProbability(random, 0.1)) {
       events.push({ process, type: 'info', ...it });
-      fresh += 1;
+      nextProcess += 1;
       continue;
     }
-    events.push(answer(random, process, it, registers));
+    events.push(completionOf(random, process, it, registers));
   }
   return events;
 }
 
-function answer(
+function completionOf(
   random: Random,
   process: number,
-  it: Running,
+  it: PendingOperation,
   registers: Map<string, unknown>,
 ): Event {
   const name = JSON.stringify(it.key);
-  const held = registers.get(name);
-  const isLie = happens(random, 0.03);
+  const current = registers.get(name);
+  const isWrong = withProbability(random, 0.03);
   if (it.f === 'read') {
-    if (held === undefined) return { process, type: 'fail', ...it, error: 20 };
-    return { process, type: 'ok', ...it, value: isLie ? 1 : held };
+    if (current === undefined) return { process, type: 'fail', ...it, error: 20 };
+    return { process, type: 'ok', ...it, value: isWrong ? 1 : current };
   }
   if (it.f === 'write') {
-    if (!isLie) registers.set(name, it.value);
+    if (!isWrong) registers.set(name, it.value);
     return { process, type: 'ok', ...it };
   }
   const [from, to] = it.value as readonly unknown[];
-  const isHeld = JSON.stringify(held) === JSON.stringify(from);
-  if (!isHeld && !isLie)
-    return { process, type: 'fail', ...it, error: held === undefined ? 20 : 22 };
+  const isMatch = JSON.stringify(current) === JSON.stringify(from);
+  if (!isMatch && !isWrong)
+    return { process, type: 'fail', ...it, error: current === undefined ? 20 : 22 };
   registers.set(name, to);
   return { process, type: 'ok', ...it };
 }

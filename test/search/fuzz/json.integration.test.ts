@@ -17,38 +17,38 @@ import {
   parseJson,
   stringifyJson,
 } from '../../../src/machine/json.ts';
-import { deepText, happens, jsonText, pick } from './generators.ts';
+import { deepText, jsonText, pick, withProbability } from './generators.ts';
 import { fuzz } from './harness.ts';
 import { mutateText, withBareNumeral } from './mutators.ts';
 
-const words = ['null', 'true', 'false', '[1.0]', '1.0', '"1.0"', '{}'];
+const tokens = ['null', 'true', 'false', '[1.0]', '1.0', '"1.0"', '{}'];
 
 fuzz<string>({
   name: 'the JSON parser agrees with the built-in one, but keeps numbers exact',
   file: import.meta.url,
   seeds: 625,
   generate(random) {
-    if (happens(random, 0.02)) return deepText(random, [maxJsonDepth]);
+    if (withProbability(random, 0.02)) return deepText(random, [maxJsonDepth]);
     const text = jsonText(random);
-    if (happens(random, 0.2)) return withBareNumeral(random, text);
-    return happens(random, 0.4) ? mutateText(random, text, words) : text;
+    if (withProbability(random, 0.2)) return withBareNumeral(random, text);
+    return withProbability(random, 0.4) ? mutateText(random, text, tokens) : text;
   },
   check(text) {
     const reference = outcomeOf(() => JSON.parse(text));
     const read = outcomeOf(() => parseJson(text));
-    const among = new JsonTexts(`${text}\n${text}`);
-    const readAmong = outcomeOf(() => parseJson(text, among));
-    assert.deepEqual(readAmong, read, 'parsing within a batch must give the same result');
+    const batch = new JsonTexts(`${text}\n${text}`);
+    const readInBatch = outcomeOf(() => parseJson(text, batch));
+    assert.deepEqual(readInBatch, read, 'parsing within a batch must give the same result');
     const checked = outcomeOf(() => readExactly(text));
     if (!reference.ok) {
       assert.ok(!checked.ok, 'the checker must reject invalid JSON');
       return assert.deepEqual(read, reference, 'the error must match that of JSON.parse');
     }
-    if (!checked.ok) assert.match(checked.fault, /appears twice|nested deeper/);
+    if (!checked.ok) assert.match(checked.error, /appears twice|nested deeper/);
     if (!read.ok) {
-      const isTooDeep = /nested/.test(read.fault) && depthOf(text) > maxJsonDepth;
-      const isTooLarge = /exponent/.test(read.fault) && /[eE][+-]?\d{13}/.test(text);
-      return assert.ok(isTooDeep || isTooLarge, `valid JSON was rejected: ${read.fault}`);
+      const isTooDeep = /nested/.test(read.error) && depthOf(text) > maxJsonDepth;
+      const isTooLarge = /exponent/.test(read.error) && /[eE][+-]?\d{13}/.test(text);
+      return assert.ok(isTooDeep || isTooLarge, `valid JSON was rejected: ${read.error}`);
     }
     const value = read.value as Json;
     assert.ok(nestingOf(value) <= maxJsonDepth, 'nesting beyond maxJsonDepth must be rejected');
@@ -78,7 +78,7 @@ fuzz<Pair>({
   generate(random) {
     const one = jsonText(random, 2);
     const spelledAgain = (): string => respelled(one);
-    const changed = (): string => mutateText(random, one, words);
+    const changed = (): string => mutateText(random, one, tokens);
     const reordered = (): string => JSON.stringify(withMembersReversed(JSON.parse(one)));
     return {
       one,
@@ -102,7 +102,7 @@ fuzz<Pair>({
 
 type Attempt =
   | { readonly ok: true; readonly value: unknown }
-  | { readonly ok: false; readonly fault: string };
+  | { readonly ok: false; readonly error: string };
 
 /** Runs a parser, which may throw only SyntaxError. */
 function outcomeOf(read: () => unknown): Attempt {
@@ -110,7 +110,7 @@ function outcomeOf(read: () => unknown): Attempt {
     return { ok: true, value: read() };
   } catch (error) {
     if (!(error instanceof SyntaxError)) throw error;
-    return { ok: false, fault: error.message };
+    return { ok: false, error: error.message };
   }
 }
 
@@ -144,12 +144,12 @@ const names = (members: [string, unknown][]): string[] => members.map(([name]) =
 
 /** Returns the maximum bracket nesting depth of the text. */
 function depthOf(text: string): number {
-  let [depth, deepest] = [0, 0];
+  let [depth, maxDepth] = [0, 0];
   for (const [token] of text.matchAll(/"(?:[^"\\]|\\.)*"|[[{\]}]/g)) {
-    if (token === '[' || token === '{') deepest = Math.max(deepest, ++depth);
+    if (token === '[' || token === '{') maxDepth = Math.max(maxDepth, ++depth);
     else if (token === ']' || token === '}') depth--;
   }
-  return deepest;
+  return maxDepth;
 }
 
 function nestingOf(value: unknown): number {

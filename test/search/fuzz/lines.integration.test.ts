@@ -4,7 +4,7 @@ import assert from 'node:assert/strict';
 import { isUtf8 } from 'node:buffer';
 import { type Line, LineReader } from '../../../src/maelstrom/lines.ts';
 import { nextInteger } from '../../../src/raft/index.ts';
-import { happens, pick, someText } from './generators.ts';
+import { pick, randomText, withProbability } from './generators.ts';
 import { fuzz } from './harness.ts';
 import { mutateBytes, splitBytes } from './mutators.ts';
 
@@ -22,17 +22,21 @@ fuzz<Stream>({
   generate(random) {
     const ends = ['\n', '\n', '\r\n', '\n\n', '\r', ''];
     const lines = Array.from({ length: nextInteger(random, 0, 8) }, () => {
-      const length = happens(random, 0.2) ? nextInteger(random, maxBytes - 3, maxBytes + 4) : 0;
-      const text = happens(random, 0.5) ? someText(random) : pick(random, 'é', '😀', '\ufffd', 'a');
+      const length = withProbability(random, 0.2)
+        ? nextInteger(random, maxBytes - 3, maxBytes + 4)
+        : 0;
+      const text = withProbability(random, 0.5)
+        ? randomText(random)
+        : pick(random, 'é', '😀', '\ufffd', 'a');
       return Buffer.from(`${text}${'x'.repeat(length)}${pick(random, ...ends)}`);
     });
     let bytes: Buffer = Buffer.concat(lines);
-    if (happens(random, 0.5)) bytes = mutateBytes(random, bytes);
+    if (withProbability(random, 0.5)) bytes = mutateBytes(random, bytes);
     return { chunks: splitBytes(random, bytes) };
   },
   check({ chunks }) {
     const lines: Line[] = [];
-    const reader = new LineReader(maxBytes, (line) => lines.push(apart(line)));
+    const reader = new LineReader(maxBytes, (line) => lines.push(withoutBatch(line)));
     for (const chunk of chunks) reader.push(Buffer.from(chunk));
     reader.end();
     assert.deepEqual(
@@ -44,7 +48,7 @@ fuzz<Stream>({
 });
 
 /** Detaches a line from the batch it was decoded in, because batches depend on chunk boundaries. */
-function apart(line: Line): Line {
+function withoutBatch(line: Line): Line {
   return line.kind === 'faulty' ? line : { ...line, batch: null };
 }
 

@@ -6,13 +6,13 @@ import { decodeManifest, encodeManifest } from '../../../src/lsm/manifest.ts';
 import { decodeFooter, encodeFooter } from '../../../src/lsm/table-format.ts';
 import { crc32c } from '../../../src/persistence/crc32c.ts';
 import { nextInteger, type Random } from '../../../src/raft/index.ts';
-import { happens, several } from './generators.ts';
+import { randomArray, withProbability } from './generators.ts';
 import { fuzz } from './harness.ts';
 import { mutateBytes } from './mutators.ts';
 
-function someBytes(random: Random, most: number): Uint8Array {
-  const length = nextInteger(random, 0, most + 1);
-  if (length > 100 || happens(random, 0.5)) {
+function randomBytes(random: Random, maxBytes: number): Uint8Array {
+  const length = nextInteger(random, 0, maxBytes + 1);
+  if (length > 100 || withProbability(random, 0.5)) {
     return new Uint8Array(length).fill(nextInteger(random, 0, 256));
   }
   return Uint8Array.from({ length }, () => nextInteger(random, 0, 256));
@@ -21,9 +21,9 @@ function someBytes(random: Random, most: number): Uint8Array {
 const compare = (a: Uint8Array, b: Uint8Array): number => Buffer.compare(a, b);
 
 /** Generates distinct random keys in sorted order. */
-function someKeys(random: Random, most: number): Uint8Array[] {
-  const beginning = someBytes(random, 30);
-  const keys = several(random, most, () => Buffer.concat([beginning, someBytes(random, 9)]));
+function randomKeys(random: Random, maxCount: number): Uint8Array[] {
+  const prefix = randomBytes(random, 30);
+  const keys = randomArray(random, maxCount, () => Buffer.concat([prefix, randomBytes(random, 9)]));
   return keys.sort(compare).filter((key, at) => at === 0 || !key.equals(keys[at - 1] as Buffer));
 }
 
@@ -42,11 +42,15 @@ function blockOf(items: readonly Item[]): Uint8Array {
   return out.slice(0, builder.finish(out, 0));
 }
 
-function someItems(random: Random): Item[] {
-  const most = happens(random, 0.03) ? 70_000 : 100;
-  return someKeys(random, 40).map((key) => {
-    const isDeletion = happens(random, 0.2);
-    return { key, value: isDeletion ? new Uint8Array(0) : someBytes(random, most), isDeletion };
+function randomItems(random: Random): Item[] {
+  const maxBytes = withProbability(random, 0.03) ? 70_000 : 100;
+  return randomKeys(random, 40).map((key) => {
+    const isDeletion = withProbability(random, 0.2);
+    return {
+      key,
+      value: isDeletion ? new Uint8Array(0) : randomBytes(random, maxBytes),
+      isDeletion,
+    };
   });
 }
 
@@ -60,7 +64,7 @@ fuzz<Item[]>({
   name: 'an SSTable block returns the entries added to it, and finds each key',
   file: import.meta.url,
   seeds: 400,
-  generate: someItems,
+  generate: randomItems,
   check(items) {
     if (items.length === 0) return;
     const block = new Block(blockOf(items));
@@ -83,11 +87,11 @@ fuzz<Uint8Array>({
   file: import.meta.url,
   seeds: 1500,
   generate(random) {
-    const items = someItems(random);
-    return items.length === 0 ? someBytes(random, 40) : mutateBytes(random, blockOf(items));
+    const items = randomItems(random);
+    return items.length === 0 ? randomBytes(random, 40) : mutateBytes(random, blockOf(items));
   },
   check(bytes) {
-    const block = orNull(() => new Block(bytes));
+    const block = tryParse(() => new Block(bytes));
     if (block === null) return;
     for (let at = 0; at < block.count; at++) {
       const key = keyOf(block, at);
@@ -98,7 +102,7 @@ fuzz<Uint8Array>({
 });
 
 /** Returns the result of `parse`, or null if it rejects the input. Any other exception is a parser bug. */
-function orNull<Result>(parse: () => Result): Result | null {
+function tryParse<Result>(parse: () => Result): Result | null {
   try {
     return parse();
   } catch (error) {
@@ -107,20 +111,20 @@ function orNull<Result>(parse: () => Result): Result | null {
   }
 }
 
-function someManifest(random: Random): Uint8Array {
-  const number = (): number => nextInteger(random, 0, happens(random, 0.2) ? 2 ** 32 : 300);
+function randomManifest(random: Random): Uint8Array {
+  const number = (): number => nextInteger(random, 0, withProbability(random, 0.2) ? 2 ** 32 : 300);
   const levels = Array.from({ length: nextInteger(random, 1, 5) }, () =>
-    several(random, 5, () => ({
-      number: happens(random, 0.1) ? 2 ** 52 : number(),
+    randomArray(random, 5, () => ({
+      number: withProbability(random, 0.1) ? 2 ** 52 : number(),
       bytes: number(),
       entries: number(),
       deletions: number(),
       checksum: number(),
-      smallest: someBytes(random, 20),
-      largest: someBytes(random, 20),
+      smallest: randomBytes(random, 20),
+      largest: randomBytes(random, 20),
     })),
   );
-  const position = { index: number(), metadata: someBytes(random, 30) };
+  const position = { index: number(), metadata: randomBytes(random, 30) };
   return encodeManifest({ nextNumber: number(), position, levels });
 }
 
@@ -129,15 +133,16 @@ fuzz<Uint8Array>({
   file: import.meta.url,
   seeds: 1500,
   generate(random) {
-    const bytes = someManifest(random);
-    if (happens(random, 0.3)) return bytes;
-    const spoilt = mutateBytes(random, bytes);
+    const bytes = randomManifest(random);
+    if (withProbability(random, 0.3)) return bytes;
+    const corrupted = mutateBytes(random, bytes);
     // With a valid checksum, the parser itself must detect the corruption.
-    if (happens(random, 0.7) && spoilt.length > 8) spoilt.writeUInt32LE(crc32c(spoilt, 8), 4);
-    return spoilt;
+    if (withProbability(random, 0.7) && corrupted.length > 8)
+      corrupted.writeUInt32LE(crc32c(corrupted, 8), 4);
+    return corrupted;
   },
   check(bytes) {
-    const manifest = orNull(() => decodeManifest(bytes));
+    const manifest = tryParse(() => decodeManifest(bytes));
     if (manifest !== null) assert.equal(compare(encodeManifest(manifest), bytes), 0);
   },
 });
@@ -150,10 +155,10 @@ fuzz<Uint8Array>({
     const number = (): number => nextInteger(random, 0, 2 ** 32);
     const footer = { filterAt: number(), indexAt: number(), entries: number(), checksum: number() };
     const bytes = encodeFooter(footer);
-    return happens(random, 0.3) ? bytes : mutateBytes(random, bytes);
+    return withProbability(random, 0.3) ? bytes : mutateBytes(random, bytes);
   },
   check(bytes) {
-    const footer = orNull(() => decodeFooter(bytes));
+    const footer = tryParse(() => decodeFooter(bytes));
     if (footer !== null) assert.equal(compare(encodeFooter(footer), bytes), 0);
   },
 });

@@ -14,18 +14,20 @@ import {
   type MachineFixture,
   machineFixtures,
 } from '../../machine/random-operations.ts';
-import { happens, jsonText, pick } from './generators.ts';
+import { jsonText, pick, withProbability } from './generators.ts';
 import { fuzz } from './harness.ts';
 import { mutateAnywhere, mutateBytes } from './mutators.ts';
 
-function drawnNamed(name: string): MachineFixture {
-  const found = machineFixtures.find((drawn) => drawn.name === name);
+function fixtureNamed(name: string): MachineFixture {
+  const found = machineFixtures.find((fixture) => fixture.name === name);
   assert.ok(found !== undefined, name);
   return found;
 }
 
-function commandsOf(random: Random, { draw }: MachineFixture, count: number): unknown[] {
-  const operations = Array.from({ length: count }, () => draw(() => nextFraction(random)));
+function commandsOf(random: Random, { randomOperation }: MachineFixture, count: number): unknown[] {
+  const operations = Array.from({ length: count }, () =>
+    randomOperation(() => nextFraction(random)),
+  );
   return operations.flatMap((each) => (each.kind === 'command' ? [each.command] : []));
 }
 
@@ -35,7 +37,7 @@ function roundTrip(value: unknown): Json {
 }
 
 /** Returns the result of `parse`, or null if it throws a TypeError with a message. */
-function parsedBy<T>(parse: () => T): T | null {
+function tryParse<T>(parse: () => T): T | null {
   try {
     return parse();
   } catch (error) {
@@ -58,12 +60,12 @@ fuzz<MachineInput>({
   seeds: 1000,
   generate(random) {
     const machine = pick(random, ...names);
-    const [command = null] = commandsOf(random, drawnNamed(machine), 3);
+    const [command = null] = commandsOf(random, fixtureNamed(machine), 3);
     return { machine, value: mutateAnywhere(random, command) };
   },
   check({ machine: name, value }) {
-    const { kit } = drawnNamed(name);
-    const command = parsedBy(() => kit.parseCommand(roundTrip(value)));
+    const { kit } = fixtureNamed(name);
+    const command = tryParse(() => kit.parseCommand(roundTrip(value)));
     if (command === null) return;
     assert.deepEqual(kit.parseCommand(roundTrip(command)), command, 'the command must round-trip');
     const machine = kit.create();
@@ -83,14 +85,14 @@ fuzz<MachineInput>({
   seeds: 750,
   generate(random) {
     const machine = pick(random, ...names);
-    const { kit } = drawnNamed(machine);
-    const commands = commandsOf(random, drawnNamed(machine), 5);
+    const { kit } = fixtureNamed(machine);
+    const commands = commandsOf(random, fixtureNamed(machine), 5);
     const results = commands.map((command) => kit.create().apply(command));
     return { machine, value: mutateAnywhere(random, roundTrip(results.at(-1) ?? null)) };
   },
   check({ machine, value }) {
-    const { kit } = drawnNamed(machine);
-    const result = parsedBy(() => kit.parseResult(roundTrip(value)));
+    const { kit } = fixtureNamed(machine);
+    const result = tryParse(() => kit.parseResult(roundTrip(value)));
     if (result === null) return;
     assert.deepEqual(kit.parseResult(roundTrip(result)), result, 'the result must round-trip');
     assert.ok(Number.isFinite(kit.sizeOfResult(result)), 'the result size must be finite');
@@ -102,10 +104,10 @@ interface CorruptedSnapshot {
   readonly bytes: Uint8Array;
 }
 
-function snapshotOf(random: Random, drawn: MachineFixture): Uint8Array {
-  const machine = drawn.kit.create();
-  for (const command of commandsOf(random, drawn, 8)) machine.apply(command);
-  return drawn.kit.snapshots.encode(machine.snapshot());
+function snapshotOf(random: Random, fixture: MachineFixture): Uint8Array {
+  const machine = fixture.kit.create();
+  for (const command of commandsOf(random, fixture, 8)) machine.apply(command);
+  return fixture.kit.snapshots.encode(machine.snapshot());
 }
 
 fuzz<CorruptedSnapshot>({
@@ -114,12 +116,12 @@ fuzz<CorruptedSnapshot>({
   seeds: 750,
   generate(random) {
     const machine = pick(random, ...names);
-    const bytes = Buffer.from(snapshotOf(random, drawnNamed(machine)));
-    return { machine, bytes: happens(random, 0.1) ? bytes : mutateBytes(random, bytes) };
+    const bytes = Buffer.from(snapshotOf(random, fixtureNamed(machine)));
+    return { machine, bytes: withProbability(random, 0.1) ? bytes : mutateBytes(random, bytes) };
   },
   check({ machine, bytes }) {
-    const { kit, draw } = drawnNamed(machine);
-    const isSnapshot = parsedBy(() => kit.snapshots.decode(bytes) !== undefined) ?? false;
+    const { kit, randomOperation } = fixtureNamed(machine);
+    const isSnapshot = tryParse(() => kit.snapshots.decode(bytes) !== undefined) ?? false;
     if (!isSnapshot) return;
     const again = restored(kit, bytes);
     const written = kit.snapshots.encode(again.snapshot());
@@ -131,7 +133,7 @@ fuzz<CorruptedSnapshot>({
     );
     let chance = 0.03;
     for (let count = 0; count < 20; count++) {
-      const operation = draw(() => (chance = (chance * 7.3 + 0.11) % 1));
+      const operation = randomOperation(() => (chance = (chance * 7.3 + 0.11) % 1));
       if (operation.kind === 'query') again.query(operation.query);
       else again.apply(operation.command);
     }
@@ -194,10 +196,10 @@ fuzz<Request>({
   seeds: 1250,
   generate(random) {
     const [workload, body] = pick(random, ...bodies);
-    const spoilt = mutateAnywhere(random, body) as Body | null;
-    const text = stringifyJson(spoilt) ?? 'null';
+    const mutated = mutateAnywhere(random, body) as Body | null;
+    const text = stringifyJson(mutated) ?? 'null';
     const withValue = text.replace(/5|null/, () => jsonText(random, 3));
-    return { workload, type: body.type, text: happens(random, 0.5) ? text : withValue };
+    return { workload, type: body.type, text: withProbability(random, 0.5) ? text : withValue };
   },
   check({ workload: name, type, text }) {
     const workload = workloads.find((each) => each.name === name);
@@ -206,14 +208,14 @@ fuzz<Request>({
     const body = bodyOf(text, type);
     if (body === null) return;
     try {
-      const asked = request.toOperation(body);
-      if (asked.kind === 'nothing') return;
+      const operation = request.toOperation(body);
+      if (operation.kind === 'nothing') return;
       const machine = workload.machine.create();
-      if (asked.kind !== 'command') {
-        return void stringifyJson(request.toReply(machine.query(asked.query), body));
+      if (operation.kind !== 'command') {
+        return void stringifyJson(request.toReply(machine.query(operation.query), body));
       }
-      const command = workload.machine.parseCommand(roundTrip(asked.command));
-      assert.deepEqual(command, asked.command, 'the command must round-trip');
+      const command = workload.machine.parseCommand(roundTrip(operation.command));
+      assert.deepEqual(command, operation.command, 'the command must round-trip');
       const reply = request.toReply(machine.apply(command), body);
       assert.ok(reply.type === `${type}_ok` || request.codes?.includes(Number(reply['code'])));
     } catch (error) {

@@ -2,17 +2,17 @@
 
 import { nextInteger, type Random } from '../../../src/raft/index.ts';
 import {
-  falseNumerals,
-  happens,
-  oddNames,
-  oddNumerals,
+  edgeCaseNumerals,
+  invalidNumerals,
   pick,
-  someNumeral,
-  someText,
+  randomNumeral,
+  randomText,
+  specialNames,
+  withProbability,
 } from './generators.ts';
 
 /** Generates a boundary value of a random type. */
-export function oddValue(random: Random): unknown {
+export function boundaryValue(random: Random): unknown {
   const numbers = [
     0,
     -1,
@@ -28,10 +28,11 @@ export function oddValue(random: Random): unknown {
   ];
   const type = nextInteger(random, 0, 6);
   if (type === 0) return pick(random, ...numbers, Number.NaN);
-  if (type === 1) return someText(random).slice(0, 1000);
+  if (type === 1) return randomText(random).slice(0, 1000);
   if (type === 2) return pick<unknown>(random, null, undefined, true, false);
   if (type === 3) return pick<unknown>(random, [], [null], ['n1', 'n1'], [[]], [{}], [0, 1, 2]);
-  if (type === 4) return { [pick(random, ...oddNames)]: pick<unknown>(random, 1, null, {}, 'x') };
+  if (type === 4)
+    return { [pick(random, ...specialNames)]: pick<unknown>(random, 1, null, {}, 'x') };
   return pick<unknown>(random, {}, { kind: { toString: 1, valueOf: 1 } }, { kind: 'constructor' });
 }
 
@@ -40,11 +41,11 @@ export function oddValue(random: Random): unknown {
  * or slightly changed.
  */
 export function mutateValue(random: Random, value: unknown): unknown {
-  const isInside = typeof value === 'object' && value !== null && happens(random, 0.8);
+  const isInside = typeof value === 'object' && value !== null && withProbability(random, 0.8);
   if (!isInside) return replacement(random, value);
   if (Array.isArray(value)) {
     const at = nextInteger(random, 0, value.length + 1);
-    if (at === value.length) return [...value, oddValue(random)];
+    if (at === value.length) return [...value, boundaryValue(random)];
     const kind = nextInteger(random, 0, 6);
     if (kind === 0) return value.toSpliced(at, 1);
     if (kind === 1) return value.toSpliced(at, 0, value[at]);
@@ -53,11 +54,11 @@ export function mutateValue(random: Random, value: unknown): unknown {
   }
   const members: [string, unknown][] = Object.entries(value);
   const at = nextInteger(random, 0, members.length + 1);
-  const [name, part] = members[at] ?? [pick(random, ...oddNames), null];
+  const [name, part] = members[at] ?? [pick(random, ...specialNames), null];
   const kind = nextInteger(random, 0, 8);
-  if (at === members.length) members.push([name, oddValue(random)]);
+  if (at === members.length) members.push([name, boundaryValue(random)]);
   else if (kind === 0) members.splice(at, 1);
-  else if (kind === 1) members[at] = [pick(random, ...oddNames), part];
+  else if (kind === 1) members[at] = [pick(random, ...specialNames), part];
   else members[at] = [name, mutateValue(random, part)];
   return Object.fromEntries(members);
 }
@@ -88,7 +89,7 @@ function changedAt(
 }
 
 function replacement(random: Random, value: unknown): unknown {
-  if (typeof value === 'number' && happens(random, 0.6)) {
+  if (typeof value === 'number' && withProbability(random, 0.6)) {
     return pick<unknown>(
       random,
       value + 1,
@@ -99,15 +100,15 @@ function replacement(random: Random, value: unknown): unknown {
       `${value}`,
     );
   }
-  if (typeof value === 'string' && happens(random, 0.4)) {
+  if (typeof value === 'string' && withProbability(random, 0.4)) {
     return pick(random, `${value} `, value.slice(1), value.toUpperCase(), `\ufeff${value}`);
   }
-  return happens(random, 0.15) ? [value] : oddValue(random);
+  return withProbability(random, 0.15) ? [value] : boundaryValue(random);
 }
 
-/** Mutates one span of a string. `words` are the tokens of its language. */
-export function mutateText(random: Random, text: string, words: readonly string[] = []): string {
-  const numerals = words.filter((word) => /^\d/.test(word));
+/** Mutates one span of a string. `tokens` are the tokens of its language. */
+export function mutateText(random: Random, text: string, tokens: readonly string[] = []): string {
+  const numerals = tokens.filter((word) => /^\d/.test(word));
   const from = nextInteger(random, 0, text.length + 1);
   const to = Math.min(text.length, from + nextInteger(random, 0, pick(random, 2, 8, 40)));
   const [before, middle, after] = [text.slice(0, from), text.slice(from, to), text.slice(to)];
@@ -119,19 +120,21 @@ export function mutateText(random: Random, text: string, words: readonly string[
     case 2:
       return before;
     case 3:
-      return before + someText(random) + after;
+      return before + randomText(random) + after;
     case 4: {
       const brackets = ['"', ',', ':', '[', ']', '{', '}', '\n', '\r\n', ' ', '\ufeff', '\u0000'];
-      return before + pick(random, ...words, ...brackets) + after;
+      return before + pick(random, ...tokens, ...brackets) + after;
     }
     case 5:
       return text + pick(random, '', '\n', ' ') + text.slice(from);
     case 6:
       return replaceOne(random, text, /-?\d+(\.\d+)?/g, () =>
-        pick(random, someNumeral(random), ...oddNumerals, ...falseNumerals, ...numerals),
+        pick(random, randomNumeral(random), ...edgeCaseNumerals, ...invalidNumerals, ...numerals),
       );
     case 7:
-      return replaceOne(random, text, /[A-Za-z_]+/g, () => pick(random, ...oddNames, ...words));
+      return replaceOne(random, text, /[A-Za-z_]+/g, () =>
+        pick(random, ...specialNames, ...tokens),
+      );
     // Duplicate an object member.
     default:
       return replaceOne(random, text, /"[^"]*":[^,{}[\]]*,/g, (member) => member + member);
@@ -141,7 +144,7 @@ export function mutateText(random: Random, text: string, words: readonly string[
 /** Replaces a string in JSON text with a numeral. If the string was a key, the result is invalid JSON. */
 export function withBareNumeral(random: Random, text: string): string {
   return replaceOne(random, text, /"[^"]*"/g, () =>
-    pick(random, ...oddNumerals, ...falseNumerals, '0012345678901234567890'),
+    pick(random, ...edgeCaseNumerals, ...invalidNumerals, '0012345678901234567890'),
   );
 }
 

@@ -4,26 +4,30 @@ import { keyValueResultFormat } from '../../../src/machine/key-value-wire.ts';
 import { encodeSessions } from '../../../src/machine/session-snapshot.ts';
 import { nextInteger, type Random } from '../../../src/raft/index.ts';
 import { type PeerMessageKind, peerMessageKinds } from '../../../src/replica/index.ts';
-import { happens, jsonValue, oddNames, pick } from './generators.ts';
+import { jsonValue, pick, specialNames, withProbability } from './generators.ts';
 
-export interface Peer {
+export interface GeneratedMessage {
   readonly kind: PeerMessageKind;
   /** The message's own fields, as plain values. */
   readonly fields: { readonly [name: string]: unknown };
 }
 
 /** Generates a message of any kind, with terms close to `term` and mostly small indexes. */
-export function somePeer(random: Random, term: number): Peer {
-  const kind = happens(random, 0.3)
+export function randomPeerMessage(random: Random, term: number): GeneratedMessage {
+  const kind = withProbability(random, 0.3)
     ? pick<PeerMessageKind>(random, 'appendRequest', 'snapshotRequest')
     : pick(random, ...peerMessageKinds);
   return { kind, fields: fieldsOf(kind, random, term) };
 }
 
-function fieldsOf(kind: PeerMessageKind, random: Random, around: number): Peer['fields'] {
-  const small = (): number => nextInteger(random, 0, happens(random, 0.05) ? 2 ** 53 : 6);
-  const flag = (): boolean => happens(random, 0.5);
-  const term = around + nextInteger(random, 1, 3);
+function fieldsOf(
+  kind: PeerMessageKind,
+  random: Random,
+  baseTerm: number,
+): GeneratedMessage['fields'] {
+  const small = (): number => nextInteger(random, 0, withProbability(random, 0.05) ? 2 ** 53 : 6);
+  const flag = (): boolean => withProbability(random, 0.5);
+  const term = baseTerm + nextInteger(random, 1, 3);
   const round = small();
   switch (kind) {
     case 'preVoteRequest':
@@ -48,7 +52,7 @@ function fieldsOf(kind: PeerMessageKind, random: Random, around: number): Peer['
     case 'commitHint':
       return { term, commitIndex: small(), electionTicks: pick(random, 0, 30, 1e9) };
     case 'snapshotRequest':
-      return { term, round, ...snapshotPart(random, term) };
+      return { term, round, ...snapshotChunk(random, term) };
     case 'snapshotResponse': {
       const result = pick<unknown>(random, { kind: 'installed' }, { kind: 'expects', offset: 3 });
       return { term, round, snapshotIndex: small(), offset: small(), result };
@@ -59,7 +63,7 @@ function fieldsOf(kind: PeerMessageKind, random: Random, around: number): Peer['
       return { term, sequence: small(), index: flag() ? null : small() };
     case 'forwardRequest': {
       const timeoutMs = pick(random, 0, 5, 0.5, 899.25, 1e300);
-      return { id: small(), attempt: small(), command: logged(random), timeoutMs };
+      return { id: small(), attempt: small(), command: loggedCommand(random), timeoutMs };
     }
     case 'forwardQuestion': {
       const place = { session: small(), sequence: small() };
@@ -89,14 +93,19 @@ function entries(random: Random, term: number): object {
       random,
       { kind: 'noop', ...head, bytes },
       { kind: 'membership', ...head, membership: named, bytes },
-      { kind: 'command', ...head, command: logged(random), bytes: nextInteger(random, 0, 100) },
+      {
+        kind: 'command',
+        ...head,
+        command: loggedCommand(random),
+        bytes: nextInteger(random, 0, 100),
+      },
     );
   });
   return { prevIndex, prevTerm, entries: list };
 }
 
 function membership(random: Random): object {
-  const nodes = ['n1', 'n2', 'n3', 'n4', happens(random, 0.1) ? '__proto__' : 'n5'];
+  const nodes = ['n1', 'n2', 'n3', 'n4', withProbability(random, 0.1) ? '__proto__' : 'n5'];
   const size = nextInteger(random, 1, 5);
   return {
     voters: nodes.slice(0, size),
@@ -107,11 +116,11 @@ function membership(random: Random): object {
 
 function appendResult(random: Random): object {
   const [a, b, c] = [0, 0, 0].map(() => nextInteger(random, 0, 6));
-  const refusal = { kind: 'inconsistent', prevIndex: a, hintIndex: b, hintTerm: c };
-  return pick<object>(random, { kind: 'accepted', matchIndex: a }, refusal);
+  const rejection = { kind: 'inconsistent', prevIndex: a, hintIndex: b, hintTerm: c };
+  return pick<object>(random, { kind: 'accepted', matchIndex: a }, rejection);
 }
 
-function snapshotPart(random: Random, term: number): object {
+function snapshotChunk(random: Random, term: number): object {
   const index = nextInteger(random, 1, 9);
   const setAt = { index: nextInteger(random, 0, index + 1), membership: membership(random) };
   const snapshot = { index, term: nextInteger(random, 1, term + 1), membership: setAt };
@@ -129,27 +138,28 @@ function snapshotOf(items: string): Buffer {
 }
 
 /** Generates a command as it is stored in the log. */
-function logged(random: Random): object {
-  const life = happens(random, 0.1) ? 2 ** 53 - 1 : nextInteger(random, 0, 9);
+function loggedCommand(random: Random): object {
+  const life = withProbability(random, 0.1) ? 2 ** 53 - 1 : nextInteger(random, 0, 9);
   const node = pick<unknown>(random, 'n1', 'n2', '__proto__');
   const session = nextInteger(random, 1, 4);
   const firstOpen = nextInteger(random, 1, 5);
-  const sequence = firstOpen + (happens(random, 0.05) ? 2 ** 50 : nextInteger(random, 0, 3));
-  const ofClient = { kind: 'command', session, sequence, firstOpen, command: command(random) };
-  const opening = { kind: 'openSession', owner: { node, life } };
-  return pick<object>(random, ofClient, ofClient, opening);
+  const sequence =
+    firstOpen + (withProbability(random, 0.05) ? 2 ** 50 : nextInteger(random, 0, 3));
+  const clientCommand = { kind: 'command', session, sequence, firstOpen, command: command(random) };
+  const openSession = { kind: 'openSession', owner: { node, life } };
+  return pick<object>(random, clientCommand, clientCommand, openSession);
 }
 
 export function command(random: Random): object {
   const [key, value, from] = [json(random), json(random), json(random)];
-  const createIfNotExists = happens(random, 0.5);
+  const createIfNotExists = withProbability(random, 0.5);
   const cas = { kind: 'cas', key, from, to: value, createIfNotExists };
   return pick<object>(random, { kind: 'write', key, value }, cas);
 }
 
 function json(random: Random): unknown {
-  const isPlain = happens(random, 0.5);
-  return isPlain ? pick<unknown>(random, 0, 1, 'a', null, ...oddNames) : jsonValue(random, 2);
+  const isPlain = withProbability(random, 0.5);
+  return isPlain ? pick<unknown>(random, 0, 1, 'a', null, ...specialNames) : jsonValue(random, 2);
 }
 
 function outcome(random: Random): object {
@@ -162,7 +172,7 @@ function outcome(random: Random): object {
     { kind: 'mismatch', actual: value },
   );
   const session = nextInteger(random, 1, 5);
-  const ofSession = pick<object>(
+  const sessionResult = pick<object>(
     random,
     { kind: 'applied', result },
     { kind: 'answered', result },
@@ -174,7 +184,7 @@ function outcome(random: Random): object {
   const unknown = ['timedOut', 'stopped', 'compacted', 'forgotten'];
   return pick<object>(
     random,
-    { kind: 'done', result: ofSession, index: nextInteger(random, 0, 9) },
+    { kind: 'done', result: sessionResult, index: nextInteger(random, 0, 9) },
     { kind: 'refused', reason: pick(random, ...refused) },
     { kind: 'unknown', reason: pick(random, ...unknown) },
   );

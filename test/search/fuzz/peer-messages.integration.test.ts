@@ -11,10 +11,10 @@ import {
   parsePeerMessage,
   peerMessageFields,
 } from '../../../src/replica/index.ts';
-import { happens } from './generators.ts';
+import { withProbability } from './generators.ts';
 import { fuzz } from './harness.ts';
 import { mutateAnywhere } from './mutators.ts';
-import { type Peer, somePeer } from './peer-grammar.ts';
+import { type GeneratedMessage, randomPeerMessage } from './peer-grammar.ts';
 
 type Message = PeerMessage<unknown, unknown>;
 
@@ -27,24 +27,28 @@ function roundTrip(message: Message): Fields {
   return parseJson(stringifyJson(peerMessageFields(message))) as Fields;
 }
 
-function messageOf({ kind, fields }: Peer): Message {
+function messageOf({ kind, fields }: GeneratedMessage): Message {
   return { kind, from: asNodeId('n2'), to: asNodeId('n1'), ...revived(fields) } as Message;
 }
 
 /** Converts byte arrays back to Buffers, because cloning the input loses that type. */
-function revived(fields: Peer['fields']): object {
+function revived(fields: GeneratedMessage['fields']): object {
   const { data } = fields;
   return data instanceof Uint8Array ? { ...fields, data: Buffer.from(data) } : fields;
 }
 
-fuzz<Peer>({
+fuzz<GeneratedMessage>({
   name: 'every valid peer message round-trips through serialization',
   file: import.meta.url,
   seeds: 500,
-  generate: (random) => somePeer(random, 3),
-  check(peer) {
-    const message = messageOf(peer);
-    assert.deepEqual(parse(peer.kind, roundTrip(message)), message, 'the message must round-trip');
+  generate: (random) => randomPeerMessage(random, 3),
+  check(generated) {
+    const message = messageOf(generated);
+    assert.deepEqual(
+      parse(generated.kind, roundTrip(message)),
+      message,
+      'the message must round-trip',
+    );
   },
 });
 
@@ -58,30 +62,30 @@ fuzz<MutatedMessage>({
   file: import.meta.url,
   seeds: 1500,
   generate(random) {
-    const peer = somePeer(random, 3);
-    let fields: unknown = roundTrip(messageOf(peer));
+    const generated = randomPeerMessage(random, 3);
+    let fields: unknown = roundTrip(messageOf(generated));
     do fields = mutateAnywhere(random, fields);
-    while (happens(random, 0.3));
-    return { kind: peer.kind, fields };
+    while (withProbability(random, 0.3));
+    return { kind: generated.kind, fields };
   },
   check({ kind, fields }) {
     if (typeof fields !== 'object' || fields === null) return;
     // Values that JSON cannot encode never arrive, but must not break the core's parser either.
-    const said = JSON.parse(JSON.stringify(fields)) as Fields;
+    const input = JSON.parse(JSON.stringify(fields)) as Fields;
     let message: Message;
     try {
-      message = parse(kind, said);
+      message = parse(kind, input);
     } catch (error) {
       // Outside an entry, an invalid command causes a TypeError in the state machine's parser.
       const isDocumented = error instanceof FieldFault || kind === 'forwardRequest';
-      const isOfMachine = kind === 'forwardResponse' && error instanceof TypeError;
-      assert.ok(isDocumented || isOfMachine, `unexpected error: ${String(error)}`);
+      const isFromStateMachine = kind === 'forwardResponse' && error instanceof TypeError;
+      assert.ok(isDocumented || isFromStateMachine, `unexpected error: ${String(error)}`);
       return;
     } finally {
-      neverThrows(kind, fields as Fields);
+      assertCoreParserDoesNotThrow(kind, fields as Fields);
     }
     checkInvariants(message);
-    assertSubset(roundTrip(message), said, message.kind);
+    assertSubset(roundTrip(message), input, message.kind);
     assert.deepEqual(
       parse(kind, roundTrip(message)),
       message,
@@ -91,7 +95,7 @@ fuzz<MutatedMessage>({
 });
 
 /** The core's parser must report errors through its return value, never by throwing. */
-function neverThrows(kind: PeerMessageKind, fields: Fields): void {
+function assertCoreParserDoesNotThrow(kind: PeerMessageKind, fields: Fields): void {
   if (kind === 'forwardRequest' || kind === 'forwardQuestion' || kind === 'forwardResponse') return;
   parseMessage(kind, asNodeId('n2'), asNodeId('n1'), fields, {
     parseCommand: linKvWireFormat.parseCommand,
@@ -100,15 +104,15 @@ function neverThrows(kind: PeerMessageKind, fields: Fields): void {
 }
 
 /** Asserts that every parsed field comes from the input. Extra input fields are allowed. */
-function assertSubset(understood: unknown, said: unknown, place: string): void {
-  if (typeof understood !== 'object' || understood === null) {
-    return assert.deepEqual(understood, said, `parsed field differs from the input: ${place}`);
+function assertSubset(parsed: unknown, input: unknown, fieldName: string): void {
+  if (typeof parsed !== 'object' || parsed === null) {
+    return assert.deepEqual(parsed, input, `parsed field differs from the input: ${fieldName}`);
   }
-  const isCommand = 'command' in understood;
-  for (const [name, part] of Object.entries(understood)) {
+  const isCommand = 'command' in parsed;
+  for (const [name, part] of Object.entries(parsed)) {
     // The size of a log entry without a command is fixed, so it need not match the input.
     if (name === 'bytes' && !isCommand) continue;
-    assertSubset(part, (said as { readonly [name: string]: unknown })[name], name);
+    assertSubset(part, (input as { readonly [name: string]: unknown })[name], name);
   }
 }
 
@@ -151,8 +155,8 @@ function checkInvariants(message: Message): void {
 function walk(value: unknown, visit: (name: string, value: unknown) => void): void {
   if (typeof value !== 'object' || value === null || value instanceof Uint8Array) return;
   for (const [name, part] of Object.entries(value)) {
-    const isOfMachine = 'kind' in value && value.kind === 'done' && name === 'result';
-    if (['command', 'query'].includes(name) || isOfMachine) continue;
+    const isFromStateMachine = 'kind' in value && value.kind === 'done' && name === 'result';
+    if (['command', 'query'].includes(name) || isFromStateMachine) continue;
     visit(name, part);
     walk(part, visit);
   }

@@ -18,11 +18,11 @@ import {
   peerMessageFields,
   peerMessageKinds,
 } from '../../../src/replica/index.ts';
-import { FedNode, maxLineBytes } from './fed-node.ts';
-import { deepText, happens, jsonText, pick } from './generators.ts';
+import { FuzzedNode, maxLineBytes } from './fed-node.ts';
+import { deepText, jsonText, pick, withProbability } from './generators.ts';
 import { fuzz } from './harness.ts';
 import { mutateAnywhere } from './mutators.ts';
-import { somePeer } from './peer-grammar.ts';
+import { randomPeerMessage } from './peer-grammar.ts';
 
 const peers = ['n2', 'n3'];
 
@@ -30,21 +30,23 @@ const peers = ['n2', 'n3'];
 type InputEvent = string | number;
 
 /** Generates partly valid input, with pauses that let the node start elections. */
-function someInputEvents(random: Random, length: number): InputEvent[] {
+function randomInputEvents(random: Random, length: number): InputEvent[] {
   return Array.from({ length }, (_, at) => {
-    if (happens(random, 0.05)) return pick(random, 10, 50, 400);
-    if (happens(random, 0.08)) return clientLine(random, at);
+    if (withProbability(random, 0.05)) return pick(random, 10, 50, 400);
+    if (withProbability(random, 0.08)) return clientLine(random, at);
     // Increase the term over time. Otherwise an early message with a high term would make all later ones stale.
     return peerLine(random, Math.floor(at / 20));
   });
 }
 
 function peerLine(random: Random, term: number): string {
-  const { kind, fields } = somePeer(random, term);
+  const { kind, fields } = randomPeerMessage(random, term);
   const message = { kind, ...fields } as Parameters<typeof peerMessageFields>[0];
   let body: unknown = { ...peerMessageFields(message) };
-  if (happens(random, 0.3)) body = mutateAnywhere(random, body);
-  const src = happens(random, 0.97) ? pick(random, ...peers) : pick(random, 'c1', 'n1', 'n4');
+  if (withProbability(random, 0.3)) body = mutateAnywhere(random, body);
+  const src = withProbability(random, 0.97)
+    ? pick(random, ...peers)
+    : pick(random, 'c1', 'n1', 'n4');
   // An unreadable snapshot legitimately halts a node, like an unreadable disk.
   const { offset, data, isLast } = peerMessageFields(message);
   const part = kind === 'snapshotRequest' ? { offset, data, isLast } : {};
@@ -56,7 +58,7 @@ function lineOf(src: string, body: object): string {
 }
 
 function clientLine(random: Random, at: number): string {
-  const value = happens(random, 0.3) ? deepText(random, [490, 495]) : jsonText(random, 2);
+  const value = withProbability(random, 0.3) ? deepText(random, [490, 495]) : jsonText(random, 2);
   const body = `"type":"write","msg_id":${100 + at},"key":1,"value":${value}`;
   return `{"src":"c1","dest":"n1","body":{${body}}}\n`;
 }
@@ -95,11 +97,11 @@ function countParsable(lines: readonly string[]): number {
   }).length;
 }
 
-async function runNode(happenings: readonly InputEvent[]): Promise<FedNode> {
-  const node = await FedNode.start(['n1', ...peers]);
-  for (const happening of happenings) {
-    if (typeof happening === 'number') await node.clock.advance(happening);
-    else node.streamed.write(happening);
+async function runNode(events: readonly InputEvent[]): Promise<FuzzedNode> {
+  const node = await FuzzedNode.start(['n1', ...peers]);
+  for (const event of events) {
+    if (typeof event === 'number') await node.clock.advance(event);
+    else node.streamed.write(event);
   }
   await node.clock.advance(0);
   return node;
@@ -109,10 +111,10 @@ fuzz<InputEvent[]>({
   name: 'a node survives inconsistent messages from its peers',
   file: import.meta.url,
   seeds: 8,
-  generate: (random) => someInputEvents(random, 400),
-  async check(happenings) {
-    const node = await runNode(happenings);
-    const lines = happenings.filter((it) => typeof it === 'string');
+  generate: (random) => randomInputEvents(random, 400),
+  async check(events) {
+    const node = await runNode(events);
+    const lines = events.filter((it) => typeof it === 'string');
     assert.deepEqual(node.halts, [], 'the node must not halt');
     assert.equal(
       node.received,
@@ -124,16 +126,16 @@ fuzz<InputEvent[]>({
     await node.finish();
     const { messages } = node;
     // Past the maximum term, a node's messages are invalid. Only a Byzantine peer can cause that.
-    const isAtTheEnd = lines.some((line) => line.includes(String(Number.MAX_SAFE_INTEGER)));
-    const answers = messages.filter(({ body }) => body['in_reply_to'] === 99);
-    assert.equal(answers.length, 1, 'the node must still reply to clients');
+    const hasMaxTerm = lines.some((line) => line.includes(String(Number.MAX_SAFE_INTEGER)));
+    const replies = messages.filter(({ body }) => body['in_reply_to'] === 99);
+    assert.equal(replies.length, 1, 'the node must still reply to clients');
     assert.deepEqual(node.halts, [], 'the node must not halt');
     for (const { src, dest, body } of messages) {
       if (dest.startsWith('c')) assert.notEqual(body['code'], 13, 'a handler crashed');
       else if (!peers.includes(dest)) assert.fail('the node sent a message to an unknown peer');
       else
         assert.ok(
-          isAtTheEnd || canParseAll(src, body as Body),
+          hasMaxTerm || canParseAll(src, body as Body),
           'peers must be able to parse the message',
         );
     }
@@ -145,7 +147,7 @@ test('fuzzed peers drive a node into every role, and trigger every reason for dr
   const [roles, drops] = [new Set<string>(), new Set<string>()];
   let malformed = 0;
   for (let seed = 1; seed <= 30; seed++) {
-    const node = await runNode(someInputEvents(createRandom(seed), 400));
+    const node = await runNode(randomInputEvents(createRandom(seed), 400));
     for (const role of node.roles) roles.add(role);
     for (const reason of node.drops) drops.add(reason);
     malformed += node.malformed;
@@ -159,7 +161,7 @@ test('fuzzed peers drive a node into every role, and trigger every reason for dr
 test('rejected peer messages do not leak memory', async () => {
   setFlagsFromString('--expose-gc');
   const collect: () => void = runInNewContext('gc');
-  const node = await FedNode.start(['n1', ...peers]);
+  const node = await FuzzedNode.start(['n1', ...peers]);
   const random = createRandom(1);
   const body = { prevIndex: 1, entries: Array.from({ length: 20 }, () => ({ kind: 'noop' })) };
   const feed = async (count: number): Promise<number> => {

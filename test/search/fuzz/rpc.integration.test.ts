@@ -12,7 +12,7 @@ import { ConnectionError, preface } from '../../../src/rpc/http2/protocol.ts';
 import { ProtobufError } from '../../../src/rpc/protobuf/reader.ts';
 import { keyValue, putRequest, rangeRequest, txnRequest } from '../../../src/store/api/kv.ts';
 import { framed } from '../../rpc/framed.ts';
-import { happens, pick, several, someText } from './generators.ts';
+import { pick, randomArray, randomText, withProbability } from './generators.ts';
 import { fuzz } from './harness.ts';
 import { mutateBytes, splitBytes } from './mutators.ts';
 
@@ -24,7 +24,7 @@ fuzz<{ readonly type: number; readonly bytes: Uint8Array }>({
   seeds: 2000,
   generate(random) {
     const put = putRequest.create({
-      key: someText(random),
+      key: randomText(random),
       lease: BigInt(nextInteger(random, 0, 9)),
     });
     const requestPut = { requestPut: put } as never;
@@ -49,10 +49,10 @@ fuzz<{ readonly type: number; readonly bytes: Uint8Array }>({
   },
 });
 
-function someHeaders(random: Random): string[] {
+function randomHeaders(random: Random): string[] {
   const value = () =>
     pick(random, '', 'application/grpc', '/a.B/C', 'x'.repeat(nextInteger(random, 0, 300)));
-  const fields = several(random, 6, () => [
+  const fields = randomArray(random, 6, () => [
     pick(random, ':path', 'te', 'a', 'grpc-timeout'),
     value(),
   ]);
@@ -65,8 +65,10 @@ fuzz<readonly Uint8Array[]>({
   seeds: 1000,
   generate(random) {
     const encoder = new HeaderEncoder();
-    const blocks = several(random, 5, () => encoder.encode(someHeaders(random)));
-    return blocks.map((block) => (happens(random, 0.3) ? mutateBytes(random, block) : block));
+    const blocks = randomArray(random, 5, () => encoder.encode(randomHeaders(random)));
+    return blocks.map((block) =>
+      withProbability(random, 0.3) ? mutateBytes(random, block) : block,
+    );
   },
   check(blocks) {
     const decoder = new HeaderDecoder();
@@ -104,16 +106,16 @@ const methods: ReadonlyMap<string, Method> = new Map<string, Method>([
   ['/a.B/C', { kind: 'unary', handle: (bytes, call) => call.reply(Buffer.from(bytes)) }],
 ]);
 
-function someFrame(random: Random, encoder: HeaderEncoder): Buffer {
+function randomFrame(random: Random, encoder: HeaderEncoder): Buffer {
   const type = nextInteger(random, 0, 11);
   const payload =
     type === 1
       ? encoder.encode([
           ...[':method', 'POST', ':scheme', 'http', ':path', '/a.B/C'],
-          ...['content-type', 'application/grpc', ...someHeaders(random)],
+          ...['content-type', 'application/grpc', ...randomHeaders(random)],
         ])
       : type === 0
-        ? framed(Buffer.from(someText(random)))
+        ? framed(Buffer.from(randomText(random)))
         : Buffer.alloc(pick(random, 0, 4, 5, 6, 8, 12), nextInteger(random, 0, 3));
   const head = Buffer.alloc(9);
   head.writeUIntBE(payload.length, 0, 3);
@@ -130,9 +132,9 @@ fuzz<readonly Uint8Array[]>({
   generate(random) {
     const encoder = new HeaderEncoder();
     const settings = Buffer.from('000000040000000000', 'hex');
-    const frames = several(random, 20, () => someFrame(random, encoder));
+    const frames = randomArray(random, 20, () => randomFrame(random, encoder));
     const all = Buffer.concat([Buffer.from(preface), settings, ...frames]);
-    return splitBytes(random, happens(random, 0.5) ? mutateBytes(random, all) : all);
+    return splitBytes(random, withProbability(random, 0.5) ? mutateBytes(random, all) : all);
   },
   check(chunks) {
     const socket = new Sink();

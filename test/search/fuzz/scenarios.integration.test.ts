@@ -8,7 +8,13 @@ import { parseScenario, type Scenario } from '../../../src/lab/simulate/scenario
 import { ScriptError } from '../../../src/lab/simulate/scenario/script-error.ts';
 import { nextInteger, type Random } from '../../../src/raft/index.ts';
 import { readScenarios } from '../../scenarios/collection.ts';
-import { happens, oddNames, oddNumerals, pick, several } from './generators.ts';
+import {
+  edgeCaseNumerals,
+  pick,
+  randomArray,
+  specialNames,
+  withProbability,
+} from './generators.ts';
 import { fuzz } from './harness.ts';
 import { mutateText } from './mutators.ts';
 
@@ -22,7 +28,8 @@ const header = [
 
 /** Generates a value for an upper-case placeholder in a usage string. */
 function wordFor(random: Random, name: string): string {
-  const number = (): string => String(nextInteger(random, 0, happens(random, 0.1) ? 40 : 5));
+  const number = (): string =>
+    String(nextInteger(random, 0, withProbability(random, 0.1) ? 40 : 5));
   const position = `${number()}@${number()}`;
   switch (name.replace(/[^A-Z=]/g, '')) {
     case 'NODE':
@@ -66,7 +73,7 @@ function lineFor(random: Random, usage: string): string {
   const branch = pick(random, ...usage.split(' | '));
   const chosen = branch
     .replace(/\[[^\][]*\](\.\.\.)?/g, (part) =>
-      happens(random, 0.4) ? part.replace(/[\][]/g, '') : '',
+      withProbability(random, 0.4) ? part.replace(/[\][]/g, '') : '',
     )
     .replace(/\S+\|\S+/g, (choice) => pick(random, ...choice.split('|')));
   return chosen
@@ -85,20 +92,23 @@ function lineFor(random: Random, usage: string): string {
 }
 
 const usages = Object.values(commands).map(({ usage }) => usage);
-const wanted = [...Object.values(expectations).map(({ usage }) => usage), ...nodeExpectations];
+const expectationUsages = [
+  ...Object.values(expectations).map(({ usage }) => usage),
+  ...nodeExpectations,
+];
 
-function someLine(random: Random): string {
+function randomLine(random: Random): string {
   const kind = nextInteger(random, 0, 10);
-  if (kind < 2) return `expect ${lineFor(random, pick(random, ...wanted))}`;
+  if (kind < 2) return `expect ${lineFor(random, pick(random, ...expectationUsages))}`;
   if (kind < 5)
     return pick(random, 'tick 3', 'settle', 'elect n1', 'propose n1 x', 'run 5', 'deliver');
-  if (kind === 5 && happens(random, 0.4)) return oddLine(random);
+  if (kind === 5 && withProbability(random, 0.4)) return edgeCaseLine(random);
   const line = lineFor(random, pick(random, ...usages));
-  return happens(random, 0.1) ? `quiet ${line}` : line;
+  return withProbability(random, 0.1) ? `quiet ${line}` : line;
 }
 
 /** Generates a script line that contains a huge number, or the name of a property of `Object.prototype`. */
-function oddLine(random: Random): string {
+function edgeCaseLine(random: Random): string {
   const name = pick(random, 'constructor', 'toString', '__proto__', 'hasOwnProperty', 'valueOf');
   const number = pick(random, '99999999', '9007199254740993', '1e9', '4294967296');
   const lines = [`${name} n1`, `expect ${name} 1`, `expect n1 ${name} 1`, `cluster n1 ${name}=1`];
@@ -106,7 +116,7 @@ function oddLine(random: Random): string {
   return pick(random, ...lines, `expect disk n1 ${name} 1`, `show ${name}`, ...large);
 }
 
-const words = [
+const tokens = [
   ...[
     'n1',
     'n9',
@@ -133,28 +143,37 @@ const words = [
     '1..99999999@1',
     '1..999999999999999999999@1',
   ],
-  ...['99999999', '9007199254740993', '  ', '\t', '#', '# rule: x', ...oddNames, ...oddNumerals],
+  ...[
+    '99999999',
+    '9007199254740993',
+    '  ',
+    '\t',
+    '#',
+    '# rule: x',
+    ...specialNames,
+    ...edgeCaseNumerals,
+  ],
   ...Object.keys(commands),
 ];
 
-const written: readonly string[] = readScenarios().map(({ text }) => text);
+const existingScenarios: readonly string[] = readScenarios().map(({ text }) => text);
 
 fuzz<string>({
   name: 'a fuzzed scenario is rejected with a line number, or runs deterministically',
   file: import.meta.url,
   seeds: 125,
   generate(random) {
-    const lines = ['cluster n1 n2 n3', ...several(random, 14, () => someLine(random))];
+    const lines = ['cluster n1 n2 n3', ...randomArray(random, 14, () => randomLine(random))];
     const fresh = `${[...header, ...lines].join('\n')}\n`;
-    let text = happens(random, 0.5) ? fresh : pick(random, ...written);
-    while (happens(random, 0.6)) text = mutateText(random, text, words);
+    let text = withProbability(random, 0.5) ? fresh : pick(random, ...existingScenarios);
+    while (withProbability(random, 0.6)) text = mutateText(random, text, tokens);
     return text;
   },
   check(text) {
-    const parsed = orFault(() => parseScenario(path, text));
+    const parsed = nullIfRejected(() => parseScenario(path, text));
     if (parsed === null) return;
     const scenario: Scenario = parsed;
-    const outcome = orFault(() => runScenario(scenario));
+    const outcome = nullIfRejected(() => runScenario(scenario));
     if (outcome === null) return;
     const again = runScenario(parseScenario(path, outcome.text));
     assert.equal(again.text, outcome.text, 'a second run must produce the same trace');
@@ -166,17 +185,17 @@ fuzz<string>({
     const steps = scenario.lines.filter(({ step }) => step?.command === 'expect');
     assert.equal(outcome.expectations, steps.length, 'every expectation must be evaluated');
     const kept = outcome.text.split('\n').filter((row) => !row.startsWith(' '));
-    const own = text.replace(/\n$/, '').split('\n');
+    const inputLines = text.replace(/\n$/, '').split('\n');
     assert.deepEqual(
       kept.slice(0, -1),
-      own.filter((row) => !row.startsWith(' ')),
+      inputLines.filter((row) => !row.startsWith(' ')),
       'the output must keep every script line',
     );
   },
 });
 
 /** Returns the result of `action`, or null if it rejects the scenario. */
-function orFault<T>(action: () => T): T | null {
+function nullIfRejected<T>(action: () => T): T | null {
   try {
     return action();
   } catch (error) {
@@ -188,9 +207,9 @@ function orFault<T>(action: () => T): T | null {
     );
     let reason: unknown = error;
     while (reason instanceof Error && reason.cause !== undefined) reason = reason.cause;
-    const isMeant =
+    const isIntended =
       reason instanceof ScriptError || (reason as Error).name === 'InvariantViolation';
-    assert.ok(isMeant, `unexpected root cause: ${String(reason)}`);
+    assert.ok(isIntended, `unexpected root cause: ${String(reason)}`);
     return null;
   }
 }

@@ -4,7 +4,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { createRandom } from '../../../src/raft/index.ts';
 import { jsonText } from './generators.ts';
-import { describe, shrink, smaller } from './shrink.ts';
+import { describe, shrink, shrinkCandidates } from './shrink.ts';
 
 test('shrink removes parts of a failing input until it is minimal', async () => {
   const contains = (part: string) => async (input: unknown) =>
@@ -21,7 +21,7 @@ test('each shrink candidate is smaller than its input, and leaves that input unc
   const input = { list: [1, [2, 3], 'abc'], ['__proto__']: { a: 1 }, bytes: Buffer.from('ab') };
   const before = structuredClone(input);
   const size = (value: unknown): number => JSON.stringify(value).length;
-  for (const candidate of smaller(input)) assert.ok(size(candidate) < size(input));
+  for (const candidate of shrinkCandidates(input)) assert.ok(size(candidate) < size(input));
   assert.deepEqual(structuredClone(input), before);
 });
 

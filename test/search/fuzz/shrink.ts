@@ -16,7 +16,7 @@ export async function shrink<Input>(
   let small = input;
   for (let isSmaller = true; isSmaller; ) {
     isSmaller = false;
-    for (const candidate of smaller(small)) {
+    for (const candidate of shrinkCandidates(small)) {
       if (++attempts > maxAttempts || performance.now() > endMs) return small;
       if (!(await isFailing(candidate as Input))) continue;
       small = candidate as Input;
@@ -28,31 +28,31 @@ export async function shrink<Input>(
 }
 
 /** Yields copies of a value with one part removed: large parts first, then smaller and nested ones. */
-export function* smaller(value: unknown): Generator<unknown> {
-  if (typeof value === 'string') yield* without(value.length, (a, b) => cut(value, a, b));
+export function* shrinkCandidates(value: unknown): Generator<unknown> {
+  if (typeof value === 'string') yield* withRangesRemoved(value.length, (a, b) => cut(value, a, b));
   else if (value instanceof Uint8Array) {
-    yield* without(value.length, (a, b) =>
+    yield* withRangesRemoved(value.length, (a, b) =>
       Buffer.concat([value.subarray(0, a), value.subarray(b)]),
     );
   } else if (Array.isArray(value)) {
-    yield* without(value.length, (a, b) => value.toSpliced(a, b - a));
+    yield* withRangesRemoved(value.length, (a, b) => value.toSpliced(a, b - a));
     for (const [at, part] of value.entries()) {
-      for (const less of smaller(part)) yield value.with(at, less);
+      for (const less of shrinkCandidates(part)) yield value.with(at, less);
     }
   } else if (typeof value === 'object' && value !== null) {
     const members = Object.entries(value);
-    yield* without(members.length, (a, b) => asObject(members.toSpliced(a, b - a)));
+    yield* withRangesRemoved(members.length, (a, b) => asObject(members.toSpliced(a, b - a)));
     for (const [at, [name, part]] of members.entries()) {
-      for (const less of smaller(part)) yield asObject(members.with(at, [name, less]));
+      for (const less of shrinkCandidates(part)) yield asObject(members.with(at, [name, less]));
     }
   }
 }
 
 /** Yields the result of removing each range of `length` items: all of them, each half, each quarter and so on. */
-function* without(length: number, leaveOut: (from: number, to: number) => unknown) {
+function* withRangesRemoved(length: number, removeRange: (from: number, to: number) => unknown) {
   for (let size = length; size >= 1; size = Math.floor(size / 2)) {
     for (let from = 0; from < length; from += size) {
-      yield leaveOut(from, Math.min(length, from + size));
+      yield removeRange(from, Math.min(length, from + size));
     }
   }
 }

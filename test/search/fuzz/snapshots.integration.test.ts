@@ -20,7 +20,7 @@ import {
   type SessionState,
 } from '../../../src/machine/session-snapshot.ts';
 import { nextInteger, type Random } from '../../../src/raft/index.ts';
-import { happens, jsonText, several } from './generators.ts';
+import { jsonText, randomArray, withProbability } from './generators.ts';
 import { fuzz } from './harness.ts';
 import { mutateBytes, mutateText } from './mutators.ts';
 
@@ -40,10 +40,10 @@ fuzz<string[][]>({
   name: 'a key-value snapshot round-trips',
   file: import.meta.url,
   seeds: 250,
-  generate: (random) => several(random, 6, () => [jsonText(random, 3), jsonText(random, 3)]),
+  generate: (random) => randomArray(random, 6, () => [jsonText(random, 3), jsonText(random, 3)]),
   check(items) {
-    const isRead = items.flat().every((text) => isJson(text));
-    if (!isRead) return;
+    const isParsable = items.flat().every((text) => isJson(text));
+    if (!isParsable) return;
     const machine = machineWith(items);
     const snapshot = machine.snapshot();
     const bytes = encode(snapshot);
@@ -77,9 +77,9 @@ fuzz<Uint8Array>({
   file: import.meta.url,
   seeds: 375,
   generate(random) {
-    const items = several(random, 4, () => `[${jsonText(random, 2)},${jsonText(random, 2)}]`);
+    const items = randomArray(random, 4, () => `[${jsonText(random, 2)},${jsonText(random, 2)}]`);
     const text = items.join('\n');
-    const bytes = Buffer.from(happens(random, 0.5) ? mutateText(random, text) : text);
+    const bytes = Buffer.from(withProbability(random, 0.5) ? mutateText(random, text) : text);
     return mutateBytes(random, bytes);
   },
   check(bytes) {
@@ -112,15 +112,15 @@ function isJsonValue(value: Json): boolean {
 }
 
 /** Generates a snapshot with random sessions, cached results and inner state. */
-function someSessions(random: Random): Uint8Array {
-  const number = (): number => nextInteger(random, 0, happens(random, 0.1) ? 2 ** 52 : 300);
-  const results = several(random, 4, () => {
-    const result: KeyValueResult = happens(random, 0.5)
+function randomSessionSnapshot(random: Random): Uint8Array {
+  const number = (): number => nextInteger(random, 0, withProbability(random, 0.1) ? 2 ** 52 : 300);
+  const results = randomArray(random, 4, () => {
+    const result: KeyValueResult = withProbability(random, 0.5)
       ? { kind: 'written' }
       : { kind: 'mismatch', actual: 'ü'.repeat(nextInteger(random, 0, 90)) };
     return [number(), { result, appliedAt: number() }] as const;
   });
-  const sessions = several(random, 4, (): Session<KeyValueResult> => {
+  const sessions = randomArray(random, 4, (): Session<KeyValueResult> => {
     const [id, usedAt, floor] = [number(), number(), number()];
     const node = `n${'ö'.repeat(nextInteger(random, 0, 70))}`;
     return { id, node, usedAt, floor, results: new TransientMap(results) };
@@ -138,8 +138,10 @@ fuzz<Uint8Array>({
   file: import.meta.url,
   seeds: 375,
   generate(random) {
-    const bytes = someSessions(random);
-    return happens(random, 0.3) ? Buffer.from(bytes) : mutateBytes(random, Buffer.from(bytes));
+    const bytes = randomSessionSnapshot(random);
+    return withProbability(random, 0.3)
+      ? Buffer.from(bytes)
+      : mutateBytes(random, Buffer.from(bytes));
   },
   check(bytes) {
     let decoded: ReturnType<typeof decodeSessions<KeyValueResult>>;

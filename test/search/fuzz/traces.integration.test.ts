@@ -20,7 +20,7 @@ import {
   withoutLocations,
 } from '../../../src/observe/trace/index.ts';
 import { nextInteger, type Random } from '../../../src/raft/index.ts';
-import { happens } from './generators.ts';
+import { withProbability } from './generators.ts';
 import { fuzz } from './harness.ts';
 import { mutateText, mutateValue } from './mutators.ts';
 
@@ -46,12 +46,12 @@ function asValue(line: string): unknown {
   }
 }
 
-function someTrace(random: Random): string {
+function randomCorruptedTrace(random: Random): string {
   const lines = [...(originals[nextInteger(random, 0, originals.length)] ?? [])];
   const count = nextInteger(random, 1, 4);
   for (let change = 0; change < count; change++) {
     // Favour headers and start events, which are rare but affect everything after them.
-    const at = nextInteger(random, 0, happens(random, 0.4) ? 5 : lines.length);
+    const at = nextInteger(random, 0, withProbability(random, 0.4) ? 5 : lines.length);
     const line = lines[at] ?? '';
     const kind = nextInteger(random, 0, 10);
     if (kind === 0) lines.splice(at, 1);
@@ -60,7 +60,7 @@ function someTrace(random: Random): string {
     else lines[at] = JSON.stringify(mutateValue(random, asValue(line))) ?? '';
   }
   const text = `${lines.join('\n')}\n`;
-  return happens(random, 0.1) ? text.slice(0, nextInteger(random, 0, text.length)) : text;
+  return withProbability(random, 0.1) ? text.slice(0, nextInteger(random, 0, text.length)) : text;
 }
 
 const path = join(directory, 'trace.jsonl');
@@ -69,17 +69,16 @@ fuzz({
   name: 'a corrupted trace is checked, or rejected with file and line',
   file: import.meta.url,
   seeds: 38,
-  generate: someTrace,
+  generate: randomCorruptedTrace,
   check(text) {
     writeFileSync(path, text);
     try {
       const trace = mergeTraces([readLocatedTrace(path)]);
-      const judgement = checkTrace(trace);
-      if (judgement.violation !== null)
-        assert.match(judgement.violation.location, /trace\.jsonl:\d+$/);
+      const result = checkTrace(trace);
+      if (result.violation !== null) assert.match(result.violation.location, /trace\.jsonl:\d+$/);
       const { events } = withoutLocations(trace);
-      const teller = new TraceFormatter({ isAll: true, hasNetwork: false });
-      for (const event of events) assert.ok(Array.isArray(teller.format(event)));
+      const formatter = new TraceFormatter({ isAll: true, hasNetwork: false });
+      for (const event of events) assert.ok(Array.isArray(formatter.format(event)));
       const describe = (): string => '';
       for (const hasNetwork of [true, false]) {
         for (const line of shivizLines(events, { hasNetwork, describe })) {

@@ -15,51 +15,51 @@ import {
   FrameReader,
   frame,
 } from '../../../src/transport/tcp/frames.ts';
-import { happens, jsonValue, pick, several, someText } from './generators.ts';
+import { jsonValue, pick, randomArray, randomText, withProbability } from './generators.ts';
 import { fuzz } from './harness.ts';
-import { mutateAnywhere, mutateBytes, oddValue, splitBytes } from './mutators.ts';
+import { boundaryValue, mutateAnywhere, mutateBytes, splitBytes } from './mutators.ts';
 
 interface TestFrame {
   readonly kind: FrameKind;
   readonly body: string;
 }
 
-function someFrames(random: Random): TestFrame[] {
-  return several(random, 6, () => ({
+function randomFrames(random: Random): TestFrame[] {
+  return randomArray(random, 6, () => ({
     kind: pick(random, 'hello', 'welcome', 'refused', 'greeting', 'message', 'ping', 'pong'),
-    body: someText(random),
+    body: randomText(random),
   }));
 }
 
-const streamOf = (said: readonly TestFrame[]): Buffer =>
-  Buffer.concat(said.map(({ kind, body }) => frame(kind, Buffer.from(body, 'utf16le'))));
+const streamOf = (frames: readonly TestFrame[]): Buffer =>
+  Buffer.concat(frames.map(({ kind, body }) => frame(kind, Buffer.from(body, 'utf16le'))));
 
 const maxBodyBytes = 1_000_000;
 
 function read(chunks: readonly Uint8Array[]): TestFrame[] {
   const reader = new FrameReader(maxBodyBytes);
-  const said: TestFrame[] = [];
+  const frames: TestFrame[] = [];
   for (const chunk of chunks) {
     reader.push(Buffer.from(chunk), ({ kind, body }) => {
       assert.ok(body.length <= maxBodyBytes);
-      said.push({ kind, body: Buffer.from(body).toString('utf16le') });
+      frames.push({ kind, body: Buffer.from(body).toString('utf16le') });
     });
   }
-  return said;
+  return frames;
 }
 
-fuzz<{ readonly said: readonly TestFrame[]; readonly chunks: readonly Uint8Array[] }>({
+fuzz<{ readonly frames: readonly TestFrame[]; readonly chunks: readonly Uint8Array[] }>({
   name: 'transport frames round-trip regardless of chunk boundaries',
   file: import.meta.url,
   seeds: 500,
   generate(random) {
-    const said = someFrames(random);
-    return { said, chunks: splitBytes(random, streamOf(said)) };
+    const frames = randomFrames(random);
+    return { frames, chunks: splitBytes(random, streamOf(frames)) };
   },
-  check({ said, chunks }) {
+  check({ frames, chunks }) {
     // Shrinking may have made the parts of the input inconsistent.
-    if (!Buffer.concat(chunks).equals(streamOf(said))) return;
-    assert.deepEqual(read(chunks), said);
+    if (!Buffer.concat(chunks).equals(streamOf(frames))) return;
+    assert.deepEqual(read(chunks), frames);
   },
 });
 
@@ -68,9 +68,9 @@ fuzz<readonly Uint8Array[]>({
   file: import.meta.url,
   seeds: 750,
   generate(random) {
-    let stream = streamOf(someFrames(random));
+    let stream = streamOf(randomFrames(random));
     do stream = mutateBytes(random, stream);
-    while (happens(random, 0.3));
+    while (withProbability(random, 0.3));
     return splitBytes(random, stream);
   },
   check(chunks) {
@@ -86,7 +86,7 @@ fuzz<readonly Uint8Array[]>({
   },
 });
 
-function somePacket(random: Random): Packet<TypedFields> {
+function randomPacket(random: Random): Packet<TypedFields> {
   const name = () => asNodeId(pick(random, 'a', 'b', 'c'));
   const payload = {
     type: pick(random, 'heartbeatRequest', 'timeoutNow', 'forwardRequest', 'other'),
@@ -98,12 +98,12 @@ function somePacket(random: Random): Packet<TypedFields> {
     case 0:
       return { kind: 'direct', payload };
     case 1: {
-      const path = several(random, 3, name);
+      const path = randomArray(random, 3, name);
       return { kind: 'relayed', origin: name(), number: nextInteger(random, 0, 99), path, payload };
     }
     default: {
       const heard = Object.fromEntries(
-        several(random, 3, () => [name(), several(random, 3, name)]),
+        randomArray(random, 3, () => [name(), randomArray(random, 3, name)]),
       );
       return { kind: 'survey', word: { number: nextInteger(random, 0, 99), heard } };
     }
@@ -115,8 +115,8 @@ fuzz<Uint8Array>({
   file: import.meta.url,
   seeds: 1000,
   generate(random) {
-    const bytes = Buffer.from(encodePacket(somePacket(random)));
-    return happens(random, 0.7) ? mutateBytes(random, bytes) : bytes;
+    const bytes = Buffer.from(encodePacket(randomPacket(random)));
+    return withProbability(random, 0.7) ? mutateBytes(random, bytes) : bytes;
   },
   check(bytes) {
     let packet: Packet<TypedFields>;
@@ -147,7 +147,7 @@ const binding = {
 };
 const term = { term: 2, leader: { run: 'r', firstIndex: 3 }, commitIndex: 7 };
 const record = { id: 'c', isUpgraded: false, bindings: [binding], terms: [term] };
-const greeting: Handshake = {
+const handshake: Handshake = {
   run: 'r',
   version: 1,
   directory: 'd',
@@ -170,7 +170,7 @@ fuzz<unknown>({
   name: 'a corrupted handshake is rejected, or yields a cluster record that can be sent again',
   file: import.meta.url,
   seeds: 1000,
-  generate: (random) => mutateAnywhere(random, greeting),
+  generate: (random) => mutateAnywhere(random, handshake),
   check(value) {
     let parsed: Handshake;
     try {
@@ -190,7 +190,9 @@ fuzz<unknown>({
   seeds: 1000,
   generate: (random) => {
     const value = jsonValue(random);
-    return happens(random, 0.5) ? mutateAnywhere(random, value) : [value, oddValue(random)];
+    return withProbability(random, 0.5)
+      ? mutateAnywhere(random, value)
+      : [value, boundaryValue(random)];
   },
   check(value) {
     const format = jsonFormat((parsed) => parsed as unknown);
@@ -202,14 +204,16 @@ fuzz<unknown>({
       return;
     }
     // -0 is the only number that is accepted but not preserved.
-    assert.deepEqual(format.decode(bytes), positive(value));
+    assert.deepEqual(format.decode(bytes), withoutNegativeZero(value));
   },
 });
 
-function positive(value: unknown): unknown {
+function withoutNegativeZero(value: unknown): unknown {
   if (Object.is(value, -0)) return 0;
-  if (Array.isArray(value)) return value.map(positive);
+  if (Array.isArray(value)) return value.map(withoutNegativeZero);
   if (typeof value !== 'object' || value === null) return value;
   if (Object.getPrototypeOf(value) !== Object.prototype) return value;
-  return Object.fromEntries(Object.entries(value).map(([name, part]) => [name, positive(part)]));
+  return Object.fromEntries(
+    Object.entries(value).map(([name, part]) => [name, withoutNegativeZero(part)]),
+  );
 }

@@ -52,7 +52,7 @@ export interface Detector {
   /** Whether the detector executes this file of `src`. It skips bugs in other files. Default: all files. */
   readonly reaches?: (file: string) => boolean;
   /** Searches the build for a bug. Resolves to null if it finds none. */
-  run(build: Build, task: SearchOptions): Promise<Detection | null>;
+  run(build: Build, options: SearchOptions): Promise<Detection | null>;
 }
 
 /** Whether a detector executes the file that a seeded bug changes. */

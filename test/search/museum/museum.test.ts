@@ -52,8 +52,8 @@ test('mutate throws unless the text to replace occurs exactly once', () => {
 test('the README of the mutation tests is up to date, and record.json has no undetected bug', () => {
   const record = readRecord();
   const page = readFileSync(repositoryFile('test/search/museum/README.md'), 'utf8');
-  const wanted = renderPage(seededBugs, detectors, record);
-  assert.equal(page, wanted, 'test/search/museum/README.md is out of date: run make museum');
+  const expected = renderPage(seededBugs, detectors, record);
+  assert.equal(page, expected, 'test/search/museum/README.md is out of date: run make museum');
   for (const { number, title } of seededBugs) {
     assert.ok(
       Object.values(record[number] ?? {}).some(isCaught),

@@ -91,14 +91,14 @@ export class MutantBuilder {
   async withBuild<T>(bug: SeededBug | null, use: (build: Build) => Promise<T>): Promise<T> {
     // Builds are reused, because copying all files takes longer than detecting a bug.
     const build = this.#idle.pop() ?? this.#makeBuild();
-    const place = (name: string, file: string): void =>
+    const install = (name: string, file: string): void =>
       cpSync(join(this.#directory, 'dist/src', name), join(build.directory, 'dist/src', file));
     const file = bug?.file.replace(/\.ts$/, '.js') ?? null;
     try {
-      if (bug !== null && file !== null) place(nameOf(bug, '.js'), file);
+      if (bug !== null && file !== null) install(nameOf(bug, '.js'), file);
       return await use(build);
     } finally {
-      if (file !== null) place(file, file);
+      if (file !== null) install(file, file);
       this.#idle.push(build);
     }
   }

@@ -30,24 +30,24 @@ export function renderPage(
   findings: Findings,
 ): string {
   const wellKnown = seededBugs.filter(({ number }) => number <= wellKnownCount);
-  const further = seededBugs.filter(({ number }) => number > wellKnownCount);
-  const table = (some: readonly SeededBug[]): string => {
-    const applicable = detectors.filter((detector) => some.some((bug) => reaches(detector, bug)));
+  const others = seededBugs.filter(({ number }) => number > wellKnownCount);
+  const table = (bugs: readonly SeededBug[]): string => {
+    const applicable = detectors.filter((detector) => bugs.some((bug) => reaches(detector, bug)));
     return [
       `| | seeded bug | ${applicable.map(({ name }) => name).join(' | ')} |`,
       `|---|---|${applicable.map(() => '---|').join('')}`,
-      ...some.map((bug) => row(bug, applicable, findings[bug.number] ?? {})),
+      ...bugs.map((bug) => row(bug, applicable, findings[bug.number] ?? {})),
     ].join('\n');
   };
   return [
     head,
-    `The detectors:\n\n${detectors.map(({ name, description: what }) => `- *${name}*: ${what}`).join('\n')}\n`,
+    `The detectors:\n\n${detectors.map(({ name, description }) => `- *${name}*: ${description}`).join('\n')}\n`,
     `${summary(wellKnown, detectors, findings)}\n`,
     `## Well-known bugs\n\n${table(wellKnown)}\n`,
-    `## Other bugs in the core\n\n${table(further.filter(({ file }) => isCoreFile(file)))}\n`,
-    `## The file store\n\n${table(further.filter(({ file }) => isFileStoreFile(file)))}\n`,
-    `## The networked store\n\n${table(further.filter(({ file }) => isServerFile(file)))}\n`,
-    `## Identity\n\n${table(further.filter(({ file }) => isIdentityFile(file)))}\n`,
+    `## Other bugs in the core\n\n${table(others.filter(({ file }) => isCoreFile(file)))}\n`,
+    `## The file store\n\n${table(others.filter(({ file }) => isFileStoreFile(file)))}\n`,
+    `## The networked store\n\n${table(others.filter(({ file }) => isServerFile(file)))}\n`,
+    `## Identity\n\n${table(others.filter(({ file }) => isIdentityFile(file)))}\n`,
     `## Causes and consequences\n\n${seededBugs.map(describeBug).join('\n')}\n`,
   ].join('\n');
 }

@@ -33,11 +33,11 @@ const { values } = parseArgs({
   },
 });
 const seeds = Number(values.seeds);
-const { quick: isQuick, write: isWritten } = values;
+const { quick: isQuick, write: shouldWrite } = values;
 const detectorNames = values.nets?.split(',');
 const numbers = values.exhibits?.split(',').map(Number);
 const chosenDetectors = detectors.filter(({ name }) => detectorNames?.includes(name) ?? true);
-const chosen = seededBugs.filter(({ number }) => numbers?.includes(number) ?? true);
+const chosenBugs = seededBugs.filter(({ number }) => numbers?.includes(number) ?? true);
 
 /** Runs one detector on one bug. Resolves to null if the detector is skipped. */
 async function runDetector(detector: Detector, bug: SeededBug): Promise<Finding | null> {
@@ -73,19 +73,19 @@ async function runAllDetectors(bug: SeededBug): Promise<void> {
     if (finding === null) continue;
     printFinding(bug, detector, finding);
     findings = withFinding(findings, bug, detector.name, finding);
-    if (isWritten) saveFindings();
+    if (shouldWrite) saveFindings();
     if (bug === control && isCaught(finding)) controlPasses = false;
   }
 }
 
 // A signal must run the exit handlers, which remove the builds.
 for (const signal of ['SIGINT', 'SIGTERM'] as const) process.once(signal, () => process.exit(1));
-const builder = await MutantBuilder.open([control, ...chosen]);
+const builder = await MutantBuilder.open([control, ...chosenBugs]);
 try {
   await runAllDetectors(control);
   if (!controlPasses)
     throw new Error('a detector fails without a seeded bug; fix that failure first');
-  await inParallel(chosen, Number(values.jobs), runAllDetectors);
+  await inParallel(chosenBugs, Number(values.jobs), runAllDetectors);
 } finally {
   builder.close();
 }

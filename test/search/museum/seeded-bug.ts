@@ -18,7 +18,7 @@ export interface SeededBug {
    * The fastest known way to detect the bug, by detector name: a scenario path, a test as "file: name", the name of a
    * crash test, a number of simulation seeds, or an exploration model. `make deep` runs these.
    */
-  readonly caughtBy: { readonly [net: string]: string };
+  readonly caughtBy: { readonly [detector: string]: string };
 }
 
 /** The seeded bug cannot be applied, because the source has changed. */

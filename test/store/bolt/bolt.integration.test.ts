@@ -7,9 +7,9 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { BoltError, BoltWriter, Planner } from '../../../src/store/bolt/index.ts';
-import { type Buckets, contentsOf, written } from './files.ts';
+import { type Buckets, contentsOf, encodeBoltFile } from './files.ts';
 
-const numbered = (count: number, bytes: (at: number) => number) =>
+const numberedEntries = (count: number, bytes: (at: number) => number) =>
   Array.from({ length: count }, (_, at): [string, string] => [
     `key ${String(at).padStart(8, '0')}`,
     'x'.repeat(bytes(at)),
@@ -19,22 +19,22 @@ const examples: { readonly [name: string]: Buckets } = {
   'no bucket': [],
   'an empty bucket': [['key', []]],
   'one entry': [['key', [['a', 'b']]]],
-  'empty values': [['key', numbered(1000, () => 0)]],
+  'empty values': [['key', numberedEntries(1000, () => 0)]],
   'values longer than a page, and short ones': [
-    ['a', numbered(300, (at) => (at % 7 === 0 ? 20_000 : at))],
+    ['a', numberedEntries(300, (at) => (at % 7 === 0 ? 20_000 : at))],
     ['b', []],
-    ['c', numbered(5, () => 4096)],
+    ['c', numberedEntries(5, () => 4096)],
   ],
-  'three levels of branches': [['key', numbered(30_000, () => 900)]],
+  'three levels of branches': [['key', numberedEntries(30_000, () => 900)]],
   'long keys': [
-    ['key', numbered(100, () => 10).map(([key, value]) => [key.padEnd(9000, '~'), value])],
+    ['key', numberedEntries(100, () => 10).map(([key, value]) => [key.padEnd(9000, '~'), value])],
   ],
   'a page that is exactly full': [['key', [['a', 'x'.repeat(4096 - 16 - 16 - 1)]]]],
 };
 
 test('BoltReader reads back the buckets that BoltWriter wrote', () => {
   for (const [name, buckets] of Object.entries(examples)) {
-    assert.deepEqual(contentsOf(written(buckets)), buckets, name);
+    assert.deepEqual(contentsOf(encodeBoltFile(buckets)), buckets, name);
   }
 });
 
@@ -46,7 +46,7 @@ test('the bbolt tool finds no errors in files written by BoltWriter', {
   const directory = mkdtempSync(join(tmpdir(), 'raftwright-bolt-'));
   const path = join(directory, 'file');
   for (const [name, buckets] of Object.entries(examples)) {
-    writeFileSync(path, written(buckets));
+    writeFileSync(path, encodeBoltFile(buckets));
     const { status, stdout, stderr } = spawnSync('bbolt', ['check', path], { encoding: 'utf8' });
     assert.equal(status, 0, `${name}: ${stdout}${stderr}`);
   }
@@ -55,26 +55,26 @@ test('the bbolt tool finds no errors in files written by BoltWriter', {
 
 test('a corrupt bbolt file is rejected, unless the corruption is in a value or in unused bytes', () => {
   const buckets: Buckets = [
-    ['a', numbered(80, () => 100)],
+    ['a', numberedEntries(80, () => 100)],
     ['b', [['one', 'two']]],
   ];
-  const file = written(buckets);
-  let found = 0;
+  const file = encodeBoltFile(buckets);
+  let detected = 0;
   for (let at = 0; at < file.length; at += 7) {
-    const damaged = Buffer.from(file);
-    damaged[at] = (damaged[at] ?? 0) ^ 0x55;
+    const corrupt = Buffer.from(file);
+    corrupt[at] = (corrupt[at] ?? 0) ^ 0x55;
     try {
-      contentsOf(damaged);
+      contentsOf(corrupt);
     } catch (error) {
       assert.ok(error instanceof BoltError, `byte ${at}: ${error}`);
-      found++;
+      detected++;
     }
   }
-  assert.ok(found > 100);
+  assert.ok(detected > 100);
 });
 
 test('BoltReader rejects a truncated or non-bbolt file, and gives the reason', () => {
-  const file = written([['a', numbered(400, () => 100)]]);
+  const file = encodeBoltFile([['a', numberedEntries(400, () => 100)]]);
   assert.throws(() => contentsOf(Buffer.alloc(0)), /it is empty/);
   assert.throws(() => contentsOf(Buffer.from('hello')), /not a bbolt file/);
   assert.throws(() => contentsOf(Buffer.alloc(100_000, 1)), /not a bbolt file/);
@@ -85,7 +85,7 @@ test('BoltReader rejects a truncated or non-bbolt file, and gives the reason', (
 test('a bbolt file is readable with only one valid meta page', () => {
   const buckets: Buckets = [['a', [['b', 'c']]]];
   for (const at of [20, 4096 + 20]) {
-    const file = written(buckets);
+    const file = encodeBoltFile(buckets);
     file[at] = 77;
     assert.deepEqual(contentsOf(file), buckets);
   }

@@ -4,7 +4,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { metaChecksum, metaFields } from '../../../src/store/bolt/format.ts';
 import { BoltError, ChangingReader } from '../../../src/store/bolt/index.ts';
-import { written } from './files.ts';
+import { encodeBoltFile } from './files.ts';
 
 const entries = Array.from(
   { length: 5000 },
@@ -13,16 +13,16 @@ const entries = Array.from(
 
 /** Three versions of a bbolt file. The first bucket's size differs, so the entries are on different pages in each. */
 const files = [1, 9000, 30_000].map((bytes) =>
-  written([
+  encodeBoltFile([
     ['before', [['key', 'x'.repeat(bytes)]]],
     ['key', entries],
   ]),
 );
 
 /** Creates a reader whose underlying file switches to another version after every `reads` reads. */
-function changingAfter(reads: number): ChangingReader {
+function readerChangingAfter(reads: number): ChangingReader {
   let count = 0;
-  const present = (): Buffer => {
+  const currentFile = (): Buffer => {
     const commits = Math.floor(count / reads);
     const file = files[commits % files.length] ?? assert.fail();
     const meta = file.subarray(4096);
@@ -32,18 +32,18 @@ function changingAfter(reads: number): ChangingReader {
   };
   return new ChangingReader({
     get bytes() {
-      return present().length;
+      return currentFile().length;
     },
     read(offset, bytes) {
       count++;
-      return Buffer.from(present().subarray(offset, offset + bytes));
+      return Buffer.from(currentFile().subarray(offset, offset + bytes));
     },
   });
 }
 
 test('ChangingReader returns each entry once while concurrent commits move the pages', () => {
   for (const reads of [Number.POSITIVE_INFINITY, 50, 23]) {
-    const found = [...changingAfter(reads).entries('key')];
+    const found = [...readerChangingAfter(reads).entries('key')];
     assert.deepEqual(
       found.map(([key, value]) => [key, `${value}`]),
       entries,
@@ -52,9 +52,9 @@ test('ChangingReader returns each entry once while concurrent commits move the p
 });
 
 test('ChangingReader gives up on a bbolt file that changes on every read, and reports corruption in an unchanging file', () => {
-  assert.throws(() => changingAfter(1).buckets, /changes faster/);
-  const damaged = written([['key', entries]]).fill(0, 5 * 4096, 6 * 4096);
-  const read = (offset: number, bytes: number) => damaged.subarray(offset, offset + bytes);
-  const reader = new ChangingReader({ bytes: damaged.length, read });
+  assert.throws(() => readerChangingAfter(1).buckets, /changes faster/);
+  const corrupt = encodeBoltFile([['key', entries]]).fill(0, 5 * 4096, 6 * 4096);
+  const read = (offset: number, bytes: number) => corrupt.subarray(offset, offset + bytes);
+  const reader = new ChangingReader({ bytes: corrupt.length, read });
   assert.throws(() => [...reader.entries('key')], BoltError);
 });

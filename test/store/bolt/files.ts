@@ -8,7 +8,7 @@ export type Buckets = readonly (readonly [
   entries: readonly (readonly [string, string])[],
 ])[];
 
-export function written(buckets: Buckets): Buffer {
+export function encodeBoltFile(buckets: Buckets): Buffer {
   const planner = new Planner();
   for (const [name, entries] of buckets) {
     planner.bucket(name);

@@ -6,13 +6,13 @@ import { bytes, connect, json, type Transaction } from '../../../src/store/clien
 import { Members } from '../server/members.ts';
 
 /** Removes the parameter types from an object's methods, so that tests can pass invalid arguments. */
-type Loose<Target> = { readonly [name in keyof Target]: (...given: unknown[]) => never };
-const loose = <Target>(target: Target): Loose<Target> => target as never;
+type Untyped<Target> = { readonly [name in keyof Target]: (...args: unknown[]) => never };
+const untyped = <Target>(target: Target): Untyped<Target> => target as never;
 
 const { endpoints } = await Members.start(1);
 const open = () => connect({ endpoints: [endpoints] });
 
-async function assertRefused(calls: readonly [() => unknown, RegExp][]): Promise<void> {
+async function assertTypeErrors(calls: readonly [() => unknown, RegExp][]): Promise<void> {
   for (const [call, message] of calls) {
     await assert.rejects(async () => call(), { name: 'TypeError', message }, `${call}`);
   }
@@ -23,12 +23,12 @@ const promise = Promise.resolve('x');
 test('an invalid client argument throws a TypeError that shows the usage, and writes nothing', async () => {
   await using client = open();
   const before = await client.put('first', '');
-  const store = loose(client);
-  const numbers = loose(client.withCodec(json()));
-  const inTransaction = (work: (tx: Loose<Transaction<string>>) => unknown) => () =>
-    client.transaction((tx) => work(loose(tx)));
+  const store = untyped(client);
+  const numbers = untyped(client.withCodec(json()));
+  const inTransaction = (work: (tx: Untyped<Transaction<string>>) => unknown) => () =>
+    client.transaction((tx) => work(untyped(tx)));
   const put = { put: 'k', value: 'v' };
-  await assertRefused([
+  await assertTypeErrors([
     [() => store.put('k', 'v', { ttl: 2 }), /^put\(key, value, lease\).*write ttlSeconds$/],
     [() => store.put('k', 'v', { NX: true }), /write ifAbsent: true/],
     [() => store.put('k', 'v', { ifAbsent: 'no' }), /true or false/],
@@ -71,7 +71,7 @@ test('an invalid client argument throws a TypeError that shows the usage, and wr
     [() => Array.from(store.follow('k')), /with for await/],
     [() => store.range('k', { limit: 1, after: 'j' }), /where they begin/],
     [() => numbers.put('n', 1n), /"n".*BigInt/],
-    [() => loose(client.withCodec(bytes)).put('n', new Uint16Array(1)), /"n".*Uint8Array/],
+    [() => untyped(client.withCodec(bytes)).put('n', new Uint16Array(1)), /"n".*Uint8Array/],
     [() => store.get({ prefix: 'k' }), /^get\(key.*must be a string/],
     [() => store.get('k', 5), /the options must be an object/],
     [() => store.get('k', { prefix: true }), /can be \{ prefix \}/],
@@ -165,14 +165,14 @@ test('an invalid client argument throws a TypeError that shows the usage, and wr
     [() => store.campaign('k', { ttlSeconds: 5 }), /value for "k"/],
     [() => store.leader({ name: 'k' }), /the name must be a string/],
     [() => store.withCodec(json), /json\(\).*got the function json/],
-    [() => loose({ json }).json(() => {}), /takes no argument/],
+    [() => untyped({ json }).json(() => {}), /takes no argument/],
   ]);
   assert.equal((await client.commit({})).revision, before);
 });
 
 test('an invalid connect option throws a TypeError that shows the usage', async () => {
   const connecting = (more: object) => () => connect({ endpoints: [endpoints], ...more });
-  await assertRefused([
+  await assertTypeErrors([
     [connecting({ codec: json }), /json\(\).*got the function json/],
     [connecting({ endpoints: ['a,b'] }), /a separate array element/],
     [connecting({ endpoints: [2379] }), /each endpoint must be a string/],
@@ -187,12 +187,12 @@ test('an invalid connect option throws a TypeError that shows the usage', async 
 
 test('the client accepts a lease in every unambiguous argument form', async () => {
   using client = open();
-  const store = loose(client);
+  const store = untyped(client);
   const lease = await client.lease('60' as never);
   for (const [at, form] of [lease, lease.id, { lease }, { lease: lease.id }].entries()) {
     await store.put(`leased/put/${at}`, '', form);
     await store.commit({ do: [{ put: `leased/commit/${at}`, value: '', lease: form }] });
-    await client.transaction((tx) => loose(tx).put(`leased/tx/${at}`, '', form));
+    await client.transaction((tx) => untyped(tx).put(`leased/tx/${at}`, '', form));
   }
   for (const [at, none] of [undefined, null, false, {}, { lease: undefined }].entries()) {
     await store.put(`leased/none/${at}`, '', none);
@@ -205,7 +205,7 @@ test('the client accepts a lease in every unambiguous argument form', async () =
 
 test('the client tolerates harmless deviations from its call signatures', async () => {
   using client = open();
-  const store = loose(client);
+  const store = untyped(client);
   const revision = await store.put(Buffer.from('habit/ä'), Buffer.from('1'));
   await client.put('habit/ä', '2');
   assert.deepEqual(await Promise.all(['habit/ä'].map(store.get.bind(client))), ['2']);

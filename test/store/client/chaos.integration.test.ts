@@ -5,7 +5,7 @@ import { after, test } from 'node:test';
 import { connect, json, type StoreClient, StoreError } from '../../../src/store/client/index.ts';
 import { isDeep } from '../../support/tiers.ts';
 import { Members } from '../server/members.ts';
-import { Relay } from './relays.ts';
+import { TcpProxy } from './relays.ts';
 
 /** With twelve rounds, each kind of fault hits each member once. */
 const rounds = Number(process.env['CHAOS_ROUNDS'] ?? (isDeep ? 24 : 12));
@@ -13,7 +13,7 @@ const rounds = Number(process.env['CHAOS_ROUNDS'] ?? (isDeep ? 24 : 12));
 const pause = (ms: number): Promise<void> => new Promise((resolve) => setTimeout(resolve, ms));
 
 /** Returns whether a write was acknowledged. If not, the error must say that it may have happened. */
-const isDone = (write: Promise<unknown>): Promise<boolean> =>
+const isAcknowledged = (write: Promise<unknown>): Promise<boolean> =>
   write.then(
     () => true,
     (error: unknown) => {
@@ -24,8 +24,8 @@ const isDone = (write: Promise<unknown>): Promise<boolean> =>
 
 test('under server and connection failures, no write is lost or duplicated, and no lock has two holders', async () => {
   const members = await Members.start(3);
-  const relays = await Promise.all(members.ports.map((port) => Relay.start(port)));
-  const endpoints = relays.map(({ endpoint }) => endpoint);
+  const proxies = await Promise.all(members.ports.map((port) => TcpProxy.start(port)));
+  const endpoints = proxies.map(({ endpoint }) => endpoint);
   const newClient = (): StoreClient<number> => {
     const client = connect({ endpoints, codec: json<number>(), timeoutMs: 600_000 });
     after(() => client.close());
@@ -47,13 +47,13 @@ test('under server and connection failures, no write is lost or duplicated, and 
   const jobs: ((client: StoreClient<number>) => Promise<void>)[] = [
     async (client) => {
       const key = `put/${keys++}`;
-      if (await isDone(client.put(key, 1))) written.push(key);
+      if (await isAcknowledged(client.put(key, 1))) written.push(key);
     },
     async (client) => {
       const add = client.transaction(async (tx) =>
         tx.put('count', ((await tx.get('count')) ?? 0) + 1),
       );
-      added[(await isDone(add)) ? 'certainly' : 'perhaps']++;
+      added[(await isAcknowledged(add)) ? 'certainly' : 'perhaps']++;
     },
     async (client) => {
       await using lock = await client.lock('lock', { ttlSeconds: 6000 });
@@ -64,34 +64,34 @@ test('under server and connection failures, no write is lost or duplicated, and 
     },
   ];
   /** The number of iterations that each client workload has completed. */
-  const turns = [...jobs, ...jobs].map(() => 0);
-  const programs = [...jobs, ...jobs].map(async (job, at) => {
+  const iterations = [...jobs, ...jobs].map(() => 0);
+  const workers = [...jobs, ...jobs].map(async (job, at) => {
     const client = newClient();
-    for (; !isOver; turns[at] = (turns[at] ?? 0) + 1) await job(client);
+    for (; !isOver; iterations[at] = (iterations[at] ?? 0) + 1) await job(client);
   });
-  const allGoOn = async (): Promise<void> => {
-    const before = [...turns];
-    while (turns.some((count, at) => count < (before[at] ?? 0) + 2)) await pause(5);
+  const untilAllProgress = async (): Promise<void> => {
+    const before = [...iterations];
+    while (iterations.some((count, at) => count < (before[at] ?? 0) + 2)) await pause(5);
   };
 
   const faults: ((at: number) => Promise<void>)[] = [
-    (at) => members.kill(at).then(() => allGoOn().then(() => members.restart(at))),
-    async (at) => relays[at]?.cut(),
+    (at) => members.kill(at).then(() => untilAllProgress().then(() => members.restart(at))),
+    async (at) => proxies[at]?.cut(),
     (at) => members.kill(at, 'SIGTERM').then(() => members.restart(at)),
     async (at) => {
-      relays[at]?.fallSilent();
-      await allGoOn();
-      relays[at]?.speak();
+      proxies[at]?.blackhole();
+      await untilAllProgress();
+      proxies[at]?.resume();
     },
   ];
   const failing = (async () => {
     for (let round = 0; round < rounds; round++) {
       await faults[round % faults.length]?.(round % 3);
-      await allGoOn();
+      await untilAllProgress();
     }
     isOver = true;
   })();
-  await Promise.all([failing, ...programs]);
+  await Promise.all([failing, ...workers]);
 
   const all: string[] = [];
   const byRevision: [revision: number, key: string][] = [];

@@ -17,7 +17,7 @@ import { needsEtcd, startEtcd } from './stores.ts';
 
 const pause = (ms: number): Promise<void> => new Promise((resolve) => setTimeout(resolve, ms));
 
-async function use(endpoints: readonly string[]): Promise<void> {
+async function exerciseApi(endpoints: readonly string[]): Promise<void> {
   const store = connect({ endpoints });
   assert.equal(await store.get('a'), undefined);
   const first = await store.put('ä/1', 'eins');
@@ -75,7 +75,7 @@ async function use(endpoints: readonly string[]): Promise<void> {
   assert.deepEqual(results.sort(), [1, 2, 3, 4, 5, 6, 7, 8]);
   assert.equal(await counter.get('count'), 8);
 
-  await commits(store);
+  await testCommit(store);
   const lock = await store.lock('work');
   const order = ['first'];
   const second = store.lock('work').then((lease) => {
@@ -91,8 +91,8 @@ async function use(endpoints: readonly string[]): Promise<void> {
   assert.deepEqual(order, ['first', 'released', 'second']);
 
   const held = await store.lock('work');
-  const impatient = AbortSignal.timeout(50);
-  await assert.rejects(store.lock('work', { signal: impatient }), { name: 'TimeoutError' });
+  const timeoutSignal = AbortSignal.timeout(50);
+  await assert.rejects(store.lock('work', { signal: timeoutSignal }), { name: 'TimeoutError' });
   assert.equal(
     await store.count({ prefix: 'work/' }),
     1,
@@ -124,7 +124,7 @@ async function use(endpoints: readonly string[]): Promise<void> {
   await assert.rejects(store.get('a'), /the client is closed/);
 }
 
-async function commits(store: StoreClient<string>): Promise<void> {
+async function testCommit(store: StoreClient<string>): Promise<void> {
   const seat = 'commit/seat';
   const take = (value: string) =>
     store.commit({
@@ -166,11 +166,11 @@ async function commits(store: StoreClient<string>): Promise<void> {
 
 test('a program that uses the whole client API works against three members', async () => {
   const { ports } = await Members.start(3);
-  await use(ports.map((port) => `127.0.0.1:${port}`));
+  await exerciseApi(ports.map((port) => `127.0.0.1:${port}`));
 });
 
 test('a program that uses the whole client API works against etcd', needsEtcd, async () =>
-  use([await startEtcd()]),
+  exerciseApi([await startEtcd()]),
 );
 
 test('a client can hold many leases, and many watches can share one signal', async () => {

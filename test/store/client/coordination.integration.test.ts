@@ -12,8 +12,8 @@ import {
 } from '../../../src/store/client/index.ts';
 import { hangMs } from '../../support/process.ts';
 import { Members } from '../server/members.ts';
-import { Relay } from './relays.ts';
-import { testWithEach } from './stores.ts';
+import { TcpProxy } from './relays.ts';
+import { testWithBothStores } from './stores.ts';
 
 type Client = StoreClient<string>;
 
@@ -24,7 +24,7 @@ function open(t: TestContext, endpoint: string): Client {
 }
 
 /** Lock options with a TTL so long that the lease cannot expire, even on a slow host. */
-const long = { ttlSeconds: 3600 };
+const longTtl = { ttlSeconds: 3600 };
 
 const second = (count: number): Date => new Date(1000 * count);
 
@@ -50,18 +50,18 @@ async function testIncrement(a: Client, b: Client): Promise<void> {
 }
 
 async function testTryLock(a: Client, b: Client): Promise<void> {
-  const tries = await Promise.all([a, b, a, b].map((store) => store.tryLock('job', long)));
+  const tries = await Promise.all([a, b, a, b].map((store) => store.tryLock('job', longTtl)));
   const [first, ...others] = tries.filter((lock) => lock !== null);
   assert.ok(first);
   assert.deepEqual([others, await a.count({ prefix: 'job/' })], [[], 1]);
-  const waiting = b.lock('job', long);
+  const waiting = b.lock('job', longTtl);
   while ((await a.count({ prefix: 'job/' })) < 2);
   await first.release();
   const next = await waiting;
   assert.equal(await a.tryLock('job'), null);
   await next.release();
   while ((await a.count({ prefix: 'job/' })) > 0);
-  const last = await a.tryLock('job', long);
+  const last = await a.tryLock('job', longTtl);
   assert.ok(
     last && first.fencingToken < next.fencingToken && next.fencingToken < last.fencingToken,
   );
@@ -111,7 +111,7 @@ async function testWhileLeading(a: Client, b: Client): Promise<void> {
   };
   const onError = (error: unknown) => errors.push(error);
   const leading = a.whileLeading('boss', work, {
-    ...long,
+    ...longTtl,
     value: 'a',
     signal: stopping.signal,
     onError,
@@ -120,7 +120,7 @@ async function testWhileLeading(a: Client, b: Client): Promise<void> {
   const [[again]] = await Promise.all([once(events, 'a'), lost.release()]);
   assert.ok(again.fencingToken > lost.fencingToken);
 
-  const next = b.whileLeading('boss', () => events.emit('b'), { ...long, value: 'b' });
+  const next = b.whileLeading('boss', () => events.emit('b'), { ...longTtl, value: 'b' });
   stopping.abort();
   await Promise.all([leading, once(events, 'b')]);
   assert.equal(await a.leader('boss'), 'b', 'b must remain leader after its callback returns');
@@ -129,7 +129,7 @@ async function testWhileLeading(a: Client, b: Client): Promise<void> {
   assert.deepEqual(errors.map(String), ['Error: a bug']);
 }
 
-testWithEach(
+testWithBothStores(
   'two clients coordinate through increment, tryLock, shouldRun and whileLeading',
   async (start, t) => {
     const endpoint = await start();
@@ -150,29 +150,29 @@ const {
 } = await Members.start(1);
 
 test('after a lost response, increment reports an unknown outcome, while shouldRun and tryLock retry safely', async (t) => {
-  const relay = await Relay.start(port);
-  const [store, other] = [open(t, relay.endpoint), open(t, `127.0.0.1:${port}`)];
-  relay.loseAnswerTo(/count..41/s);
+  const proxy = await TcpProxy.start(port);
+  const [store, other] = [open(t, proxy.endpoint), open(t, `127.0.0.1:${port}`)];
+  proxy.dropResponseTo(/count..41/s);
   await assert.rejects(store.increment('count', 41), { mayHaveHappened: true });
   assert.equal(await store.increment('count'), 42);
 
-  relay.loseAnswerTo(/last-tick/);
+  proxy.dropResponseTo(/last-tick/);
   assert.equal(await store.shouldRun('job', second(1)), true);
   assert.equal((await other.entry('job:last-tick'))?.version, 1);
 
   // Match the request that creates the lock key: only that request has a lease ID after the lock's name.
-  relay.loseAnswerTo(/lock\/[\da-f]{4}/);
-  assert.ok(await store.tryLock('lock', long));
+  proxy.dropResponseTo(/lock\/[\da-f]{4}/);
+  assert.ok(await store.tryLock('lock', longTtl));
   assert.equal(await other.count({ prefix: 'lock/' }), 1);
 });
 
 test('releasing a lock and ending a campaign do not wait for the request timeout if the server is unresponsive', async (t) => {
-  const relay = await Relay.start(port);
-  const store = open(t, relay.endpoint);
-  const leases = [await store.lease(3600), await store.lock('silent', long)];
+  const proxy = await TcpProxy.start(port);
+  const store = open(t, proxy.endpoint);
+  const leases = [await store.lease(3600), await store.lock('silent', longTtl)];
   const stopping = new AbortController();
   const leading = store.whileLeading('silent', () => assert.fail(), { signal: stopping.signal });
-  relay.fallSilent();
+  proxy.blackhole();
   stopping.abort();
   for (const lease of leases) await lease.release();
   await leading;
@@ -182,8 +182,8 @@ test('releasing a lock and ending a campaign do not wait for the request timeout
 });
 
 test('after a process pause beyond its TTL, a lock is reported as lost before any timer fires', async (t) => {
-  const lock = await open(t, `127.0.0.1:${port}`).lock('paused', long);
-  const laterMs = performance.now() + 1000 * long.ttlSeconds;
+  const lock = await open(t, `127.0.0.1:${port}`).lock('paused', longTtl);
+  const laterMs = performance.now() + 1000 * longTtl.ttlSeconds;
   const now = t.mock.method(performance, 'now', () => laterMs);
   const { reason } = lock.signal;
   now.mock.restore();

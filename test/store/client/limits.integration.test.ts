@@ -17,12 +17,12 @@ import { hangMs } from '../../support/process.ts';
 async function connectTo(
   t: TestContext,
   server: Http2Server,
-  answer: () => { readonly message?: Buffer; readonly status?: string; readonly text?: string },
+  respond: () => { readonly message?: Buffer; readonly status?: string; readonly text?: string },
 ): Promise<StoreClient<string>> {
   server.on('stream', (stream) => {
     stream.on('error', () => {});
     stream.respond({ 'content-type': 'application/grpc' }, { waitForTrailers: true });
-    const { message, status = '0', text = '' } = answer();
+    const { message, status = '0', text = '' } = respond();
     stream.on('wantTrailers', () =>
       stream.sendTrailers({ 'grpc-status': status, 'grpc-message': text }),
     );
@@ -72,9 +72,9 @@ test('a watch frees the events that a lagging reader has consumed, and bounds it
   const pause = (): void => {
     isPaused = true;
   };
-  const watching = { add: (one: Subscription) => added.push(one), delete: pause } as never;
+  const multiplexer = { add: (one: Subscription) => added.push(one), delete: pause } as never;
   const keys = { key: 'a', rangeEnd: '' };
-  const watch = new Watch<string>(watching, keys, 0, (event) => event as never, undefined);
+  const watch = new Watch<string>(multiplexer, keys, 0, (event) => event as never, undefined);
   const change = (): void => {
     const value = Buffer.alloc(10_000).toString('latin1');
     added[0]?.deliver([{ type: 0, kv: keyValue.create({ key: 'a', value }), prevKv: undefined }]);

@@ -5,7 +5,7 @@ import { inspect } from 'node:util';
 import { connect, StoreError } from '../../../src/store/client/index.ts';
 import { hangMs } from '../../support/process.ts';
 import { post } from '../server/members.ts';
-import { testWithEach } from './stores.ts';
+import { testWithBothStores } from './stores.ts';
 
 const timeoutMs = hangMs;
 
@@ -25,8 +25,8 @@ async function addUsers(port: number): Promise<void> {
     ['user/grant', { user: 'anna', role: 'anna' }],
     ['enable', {}],
   ] as const) {
-    const answer = await post(port, `auth/${path}`, body);
-    assert.equal(answer.status, 200, `${path}: ${JSON.stringify(answer.body)}`);
+    const response = await post(port, `auth/${path}`, body);
+    assert.equal(response.status, 200, `${path}: ${JSON.stringify(response.body)}`);
   }
 }
 
@@ -38,39 +38,42 @@ const errorOf = async (promise: Promise<unknown>): Promise<StoreError> => {
   return error;
 };
 
-testWithEach('an authenticated client can do only what its user is permitted to', async (start) => {
-  const url = await start();
-  await addUsers(portOf(url));
-  const endpoints = [url];
-  const auth = { name: 'anna', password: 'anna-secret' };
-  const store = connect({ endpoints, auth, timeoutMs });
-  await store.put('anna/a', 'x');
-  const watch = store.watch({ prefix: 'anna/' });
-  await watch.ready;
-  await store.put('anna/a', 'y');
-  assert.equal((await watch.next()).value?.value, 'y');
-  await (await store.lock('anna/lock')).release();
+testWithBothStores(
+  'an authenticated client can do only what its user is permitted to',
+  async (start) => {
+    const url = await start();
+    await addUsers(portOf(url));
+    const endpoints = [url];
+    const auth = { name: 'anna', password: 'anna-secret' };
+    const store = connect({ endpoints, auth, timeoutMs });
+    await store.put('anna/a', 'x');
+    const watch = store.watch({ prefix: 'anna/' });
+    await watch.ready;
+    await store.put('anna/a', 'y');
+    assert.equal((await watch.next()).value?.value, 'y');
+    await (await store.lock('anna/lock')).release();
 
-  assert.match((await errorOf(store.put('b', 'x'))).message, /permission denied/);
-  assert.equal((await errorOf(store.get('b'))).code, 7);
-  const refused = store.watch('b');
-  assert.equal((await errorOf(refused.ready)).code, 7);
-  await errorOf(refused.next());
-  await errorOf(store.lock('lock'));
-  assert.doesNotMatch(inspect(store, { depth: 9, showHidden: true }), /secret/);
-  store.close();
+    assert.match((await errorOf(store.put('b', 'x'))).message, /permission denied/);
+    assert.equal((await errorOf(store.get('b'))).code, 7);
+    const refused = store.watch('b');
+    assert.equal((await errorOf(refused.ready)).code, 7);
+    await errorOf(refused.next());
+    await errorOf(store.lock('lock'));
+    assert.doesNotMatch(inspect(store, { depth: 9, showHidden: true }), /secret/);
+    store.close();
 
-  const stranger = connect({ endpoints, timeoutMs });
-  assert.match((await errorOf(stranger.get('b'))).message, /user name is empty.*auth/);
-  assert.match((await errorOf(stranger.watch('b').next())).message, /user name is empty/);
-  stranger.close();
-  const wrong = connect({ endpoints, auth: { name: 'anna', password: 'secret' }, timeoutMs });
-  assert.match((await errorOf(wrong.put('anna/a', 'x'))).message, /invalid user ID or password/);
-  assert.match((await errorOf(wrong.watch('anna/a').next())).message, /invalid user ID/);
-  wrong.close();
-});
+    const anonymous = connect({ endpoints, timeoutMs });
+    assert.match((await errorOf(anonymous.get('b'))).message, /user name is empty.*auth/);
+    assert.match((await errorOf(anonymous.watch('b').next())).message, /user name is empty/);
+    anonymous.close();
+    const wrong = connect({ endpoints, auth: { name: 'anna', password: 'secret' }, timeoutMs });
+    assert.match((await errorOf(wrong.put('anna/a', 'x'))).message, /invalid user ID or password/);
+    assert.match((await errorOf(wrong.watch('anna/a').next())).message, /invalid user ID/);
+    wrong.close();
+  },
+);
 
-testWithEach(
+testWithBothStores(
   'the client logs in transparently when authentication is enabled or its token is invalidated',
   async (start, t) => {
     const url = await start();
@@ -87,16 +90,16 @@ testWithEach(
     const store = connect({ endpoints: [url], auth, timeoutMs });
     t.after(() => store.close());
     // Setting a password invalidates the user's token, as its expiry would.
-    const endLogin = () => asRoot('auth/user/changepw', auth);
+    const invalidateToken = () => asRoot('auth/user/changepw', auth);
     const use = async (value: string): Promise<void> => {
       const watch = store.watch('anna/a');
       await watch.ready;
       await store.put('anna/a', value);
       assert.equal((await watch.next()).value?.value, value);
-      await endLogin();
+      await invalidateToken();
       const second = store.watch('anna/a');
       await second.ready;
-      await endLogin();
+      await invalidateToken();
       const values = await Promise.all(Array.from({ length: 5 }, () => store.get('anna/a')));
       assert.deepEqual(values, Array(5).fill(value));
       await watch.return();

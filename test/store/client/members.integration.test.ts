@@ -10,7 +10,7 @@ import { connect, type StoreClient } from '../../../src/store/client/index.ts';
 import { startCluster, startStore } from '../../../src/store/embedded/index.ts';
 import { hangMs } from '../../support/process.ts';
 import { Members } from '../server/members.ts';
-import { Relay } from './relays.ts';
+import { TcpProxy } from './relays.ts';
 import { needsEtcd, startEtcd } from './stores.ts';
 
 const longTimeout = { timeoutMs: hangMs };
@@ -22,16 +22,20 @@ test('health() reports the leader, and reports no majority on a partitioned lead
   await using cluster = await startCluster(3, longTimeout);
   const leader = await cluster.leader();
   using client = connect({ endpoints: [leader.endpoint] });
-  const well = await client.health(longTimeout);
-  assert.deepEqual([well.hasMajority, well.error], [true, null]);
-  assert.ok(well.leader !== null && well.members.includes(well.leader));
+  const healthy = await client.health(longTimeout);
+  assert.deepEqual([healthy.hasMajority, healthy.error], [true, null]);
+  assert.ok(healthy.leader !== null && healthy.members.includes(healthy.leader));
   assert.deepEqual(await namesOf(client), ['n1', 'n2', 'n3']);
 
   await cluster.partition(leader);
-  let sick = await client.health();
-  while (!sick.hasMajority && sick.members.length === 0) sick = await client.health();
-  assert.deepEqual([sick.hasMajority, sick.leader, sick.members], [false, null, well.members]);
-  assert.equal(sick.error?.mayHaveHappened, false);
+  let unhealthy = await client.health();
+  while (!unhealthy.hasMajority && unhealthy.members.length === 0)
+    unhealthy = await client.health();
+  assert.deepEqual(
+    [unhealthy.hasMajority, unhealthy.leader, unhealthy.members],
+    [false, null, healthy.members],
+  );
+  assert.equal(unhealthy.error?.mayHaveHappened, false);
 
   await cluster.heal();
   assert.equal((await client.health(longTimeout)).hasMajority, true);
@@ -42,10 +46,10 @@ test('health() reports the leader, and reports no majority on a partitioned lead
 
 test('health() tries another server if one is unresponsive', async () => {
   const [port = 0] = (await Members.start(1)).ports;
-  const relays = [await Relay.start(port), await Relay.start(port)];
-  using client = connect({ endpoints: relays.map(({ endpoint }) => endpoint) });
+  const proxies = [await TcpProxy.start(port), await TcpProxy.start(port)];
+  using client = connect({ endpoints: proxies.map(({ endpoint }) => endpoint) });
   await client.health(longTimeout);
-  relays.find(({ isUsed }) => isUsed)?.fallSilent();
+  proxies.find(({ isUsed }) => isUsed)?.blackhole();
   while (!(await client.health()).hasMajority);
 });
 
@@ -116,10 +120,10 @@ test('a membership change can be retried after a lost response, and updateMember
       ...more,
     });
   await using first = await start('a', `a=${a}`, { listen });
-  const relay = await Relay.start(Number(listen.split(':')[1]));
-  using client = connect({ endpoints: [relay.endpoint], ...longTimeout });
+  const proxy = await TcpProxy.start(Number(listen.split(':')[1]));
+  using client = connect({ endpoints: [proxy.endpoint], ...longTimeout });
 
-  relay.loseAnswerTo(/MemberAdd/);
+  proxy.dropResponseTo(/MemberAdd/);
   await assert.rejects(client.addMember(b), { mayHaveHappened: true });
   const { id } = await first.client.addMember(b);
   await using second = await start('b', `a=${a},b=${b}`);
@@ -135,7 +139,7 @@ test('a membership change can be retried after a lost response, and updateMember
   await third.client.put('k', 'v');
   assert.equal((await client.updateMember(id, moved)).name, 'b');
 
-  relay.loseAnswerTo(/MemberRemove/);
+  proxy.dropResponseTo(/MemberRemove/);
   await assert.rejects(client.removeMember('b'), { mayHaveHappened: true });
   await client.removeMember('b');
   await first.client.removeMember(id);

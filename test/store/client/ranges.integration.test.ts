@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict';
 import { connect, type StoreClient, type Transaction } from '../../../src/store/client/index.ts';
-import { testWithEach } from './stores.ts';
+import { testWithBothStores } from './stores.ts';
 
 async function keysIn(entries: AsyncIterable<{ readonly key: string }>): Promise<string[]> {
   const keys = [];
@@ -18,7 +18,7 @@ async function fill(store: StoreClient<string>, prefix: string, count: number): 
   for (let at = 0; at < count; at += 128) await store.commit({ do: puts.slice(at, at + 128) });
 }
 
-async function listThenWatch(store: StoreClient<string>): Promise<void> {
+async function testListThenWatch(store: StoreClient<string>): Promise<void> {
   const revision = await store.put('other', '');
   const empty = store.range({ prefix: 'list/' });
   assert.deepEqual([await keysIn(empty), empty.revision], [[], revision]);
@@ -44,25 +44,25 @@ async function listThenWatch(store: StoreClient<string>): Promise<void> {
 async function attemptsOf(
   store: StoreClient<string>,
   read: (tx: Transaction<string>) => Promise<unknown>,
-  meanwhile: () => Promise<unknown>,
+  interfere: () => Promise<unknown>,
 ): Promise<number> {
   let attempts = 0;
   await store.transaction(async (tx) => {
     await read(tx);
-    if (++attempts === 1) await meanwhile();
+    if (++attempts === 1) await interfere();
     tx.put(`attempt/${attempts}`, '');
   });
   assert.equal(await store.delete({ prefix: 'attempt/' }), 1, 'only the last attempt may write');
   return attempts;
 }
 
-async function conflicts(store: StoreClient<string>, count: number): Promise<void> {
+async function testConflicts(store: StoreClient<string>, count: number): Promise<void> {
   const prefix = `of${count}/`;
   await fill(store, prefix, count);
   const last = prefix + (10_000 + count - 1);
   const all = (tx: Transaction<string>) => keysIn(tx.range({ prefix }));
   const first = (tx: Transaction<string>) => keysIn(tx.range({ prefix }, { limit: 1 }));
-  for (const [read, meanwhile, attempts] of [
+  for (const [read, interfere, attempts] of [
     [all, () => store.put('other', ''), 1],
     [all, () => store.put(last, 'changed'), 2],
     [all, () => store.put(`${prefix}new`, ''), 2],
@@ -71,11 +71,11 @@ async function conflicts(store: StoreClient<string>, count: number): Promise<voi
     [first, () => store.put(`${prefix}0`, ''), 2],
     [first, () => store.delete(`${prefix}0`), 2],
   ] as const) {
-    assert.equal(await attemptsOf(store, read, meanwhile), attempts, `${count}: ${meanwhile}`);
+    assert.equal(await attemptsOf(store, read, interfere), attempts, `${count}: ${interfere}`);
   }
 }
 
-async function ownWrites(store: StoreClient<string>): Promise<void> {
+async function testReadOwnWrites(store: StoreClient<string>): Promise<void> {
   await store.commit({ do: ['b', 'd', 'f'].map((key) => ({ put: `own/${key}`, value: 'old' })) });
   const own = { prefix: 'own/' };
   await store.transaction(async (tx) => {
@@ -91,20 +91,20 @@ async function ownWrites(store: StoreClient<string>): Promise<void> {
   assert.deepEqual(await keysIn(store.range(own)), ['own/d']);
 }
 
-testWithEach(
+testWithBothStores(
   'range() exposes its revision, and a transaction detects every change to a range that it read',
   async (start) => {
     using store = connect({ endpoints: [await start()], timeoutMs: 120_000 });
-    await listThenWatch(store);
-    await ownWrites(store);
+    await testListThenWatch(store);
+    await testReadOwnWrites(store);
     // With these key counts, the conflict checks need no nested transactions, two levels of them, and three levels.
-    for (const count of [3, 200, 4100]) await conflicts(store, count);
+    for (const count of [3, 200, 4100]) await testConflicts(store, count);
     const nothing = (tx: Transaction<string>) => keysIn(tx.range({ from: 'z' }));
     assert.equal(await attemptsOf(store, nothing, () => store.put('zz', '')), 2);
   },
 );
 
-testWithEach(
+testWithBothStores(
   'compact() discards the history before a revision, and is idempotent',
   async (start) => {
     using store = connect({ endpoints: [await start()] });

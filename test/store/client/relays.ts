@@ -4,18 +4,18 @@ import { connect, createServer, type Server, type Socket } from 'node:net';
 import { after } from 'node:test';
 
 /** Whether a chunk of HTTP/2 has a DATA frame. */
-function isAnswer(chunk: Buffer): boolean {
+function hasDataFrame(chunk: Buffer): boolean {
   for (let at = 0; at + 9 <= chunk.length; at += 9 + chunk.readUIntBE(at, 3)) {
     if (chunk[at + 3] === 0) return true;
   }
   return false;
 }
 
-export class Relay {
+export class TcpProxy {
   readonly #server: Server;
   readonly #sockets = new Set<Socket>();
-  #isSilent = false;
-  #doomed: RegExp | null = null;
+  #isBlackholed = false;
+  #dropPattern: RegExp | null = null;
   /** How many connections were opened. */
   opened = 0;
 
@@ -23,25 +23,26 @@ export class Relay {
     this.#server = createServer((socket) => {
       this.opened++;
       const other = connect({ port, host: '127.0.0.1' });
-      let isDoomed = false;
+      let dropsResponse = false;
       socket.on('data', (chunk) => {
-        if (this.#doomed?.test(chunk.toString('latin1'))) [isDoomed, this.#doomed] = [true, null];
+        if (this.#dropPattern?.test(chunk.toString('latin1')))
+          [dropsResponse, this.#dropPattern] = [true, null];
       });
-      other.on('data', (chunk) => isDoomed && isAnswer(chunk) && socket.destroy());
+      other.on('data', (chunk) => dropsResponse && hasDataFrame(chunk) && socket.destroy());
       this.#link(socket, other);
       this.#link(other, socket);
     });
   }
 
   /** Starts a proxy, which is closed after the tests. */
-  static async start(port: number): Promise<Relay> {
-    const relay = new Relay(port);
-    await new Promise<void>((resolve) => relay.#server.listen(0, '127.0.0.1', resolve));
+  static async start(port: number): Promise<TcpProxy> {
+    const proxy = new TcpProxy(port);
+    await new Promise<void>((resolve) => proxy.#server.listen(0, '127.0.0.1', resolve));
     after(() => {
-      relay.#server.close();
-      relay.cut();
+      proxy.#server.close();
+      proxy.cut();
     });
-    return relay;
+    return proxy;
   }
 
   get endpoint(): string {
@@ -56,27 +57,27 @@ export class Relay {
   #link(from: Socket, to: Socket): void {
     this.#sockets.add(from);
     from.on('error', () => {});
-    from.on('data', (chunk) => this.#isSilent || to.write(chunk));
+    from.on('data', (chunk) => this.#isBlackholed || to.write(chunk));
     from.on('close', () => {
       this.#sockets.delete(from);
-      if (!this.#isSilent) to.destroy();
+      if (!this.#isBlackholed) to.destroy();
     });
   }
 
   /** Drops all traffic from now on. Connections stay open, and new ones are accepted. */
-  fallSilent(): void {
-    this.#isSilent = true;
+  blackhole(): void {
+    this.#isBlackholed = true;
   }
 
   /** Forwards traffic again. The dropped data is lost, and existing connections are closed. */
-  speak(): void {
-    this.#isSilent = false;
+  resume(): void {
+    this.#isBlackholed = false;
     this.cut();
   }
 
   /** Simulates a lost response: closes the connection when the server responds to the next matching request. */
-  loseAnswerTo(request: RegExp): void {
-    this.#doomed = request;
+  dropResponseTo(request: RegExp): void {
+    this.#dropPattern = request;
   }
 
   /** Closes all connections. */

@@ -6,13 +6,13 @@ import { cpSync, rmSync } from 'node:fs';
 import { after, test } from 'node:test';
 import { connect, type StoreClient } from '../../../src/store/client/index.ts';
 import { hangMs } from '../../support/process.ts';
-import { Restorable } from '../server/restorable.ts';
+import { RestorableStore } from '../server/restorable.ts';
 
 const keepsRevisions = ['--mark-compacted=false'];
 const replaced = { name: 'StoreError', code: 11 };
 
-async function start(): Promise<readonly [Restorable, StoreClient<string>]> {
-  const servers = await Restorable.start();
+async function start(): Promise<readonly [RestorableStore, StoreClient<string>]> {
+  const servers = await RestorableStore.start();
   const store = connect({ endpoints: [servers.members.endpoints], timeoutMs: hangMs });
   after(() => store.close());
   return [servers, store];

@@ -23,18 +23,18 @@ const unary = (handle: (call: UnaryCall) => void): Method => ({
 async function startPair(t: TestContext, error: GrpcError) {
   let faulty: string | undefined;
   const start = async (name: string): Promise<string> => {
-    const answer = (call: UnaryCall, send: () => void): void => {
+    const respond = (call: UnaryCall, send: () => void): void => {
       faulty ??= name;
       if (faulty === name) call.fail(error);
       else send();
     };
     const port = await serve(t, {
-      'KV/Range': unary((call) => answer(call, () => call.reply(rangeResponse.encode({})))),
-      'KV/Put': unary((call) => answer(call, () => call.reply(putResponse.encode({})))),
+      'KV/Range': unary((call) => respond(call, () => call.reply(rangeResponse.encode({})))),
+      'KV/Put': unary((call) => respond(call, () => call.reply(putResponse.encode({})))),
       'Watch/Watch': {
         kind: 'stream',
         handle: (call) => ({
-          onMessage: () => answer(call, () => call.send(watchResponse.encode({ created: true }))),
+          onMessage: () => respond(call, () => call.send(watchResponse.encode({ created: true }))),
           onEnd() {},
         }),
       },

@@ -8,7 +8,7 @@ import { listen, serve } from './scripted.ts';
 
 const stepMs = 50;
 
-interface Shape {
+interface LinkShape {
   readonly roundTripMs: number;
   readonly bytesPerSecond: number;
 }
@@ -17,11 +17,11 @@ interface Shape {
  * One direction of the link. Each connection has an unbounded buffer, and all connections share the bandwidth evenly.
  */
 class Direction {
-  readonly #shape: Shape;
+  readonly #shape: LinkShape;
   readonly #buffers = new Map<Socket, Buffer>();
   carriedBytes = 0;
 
-  constructor(shape: Shape) {
+  constructor(shape: LinkShape) {
     this.#shape = shape;
   }
 
@@ -57,7 +57,7 @@ export class SlowLink {
   maxConnections: number = Number.POSITIVE_INFINITY;
   nowMs = 0;
 
-  private constructor(t: TestContext, shape: Shape) {
+  private constructor(t: TestContext, shape: LinkShape) {
     this.up = new Direction(shape);
     this.down = new Direction(shape);
     // Works around a bug in the mock timers of Node.js 20: clearing a timer that has already fired drops another timer.
@@ -73,7 +73,7 @@ export class SlowLink {
   /** @param handlers the mock server's RPC handlers, keyed by names such as `KV/Put` */
   static async start(
     t: TestContext,
-    shape: Shape,
+    shape: LinkShape,
     handlers: Record<string, UnaryMethod['handle']>,
   ): Promise<SlowLink> {
     const link = new SlowLink(t, shape);
@@ -113,7 +113,7 @@ export class SlowLink {
     return promise;
   }
 
-  pass(ms: number): Promise<void> {
+  advance(ms: number): Promise<void> {
     return this.run(new Promise((resolve) => setTimeout(resolve, ms)));
   }
 }

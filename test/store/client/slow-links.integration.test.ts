@@ -20,19 +20,19 @@ import { SlowLink } from './slow-link.ts';
 type Handle = UnaryMethod['handle'];
 
 /** A slow link with a bandwidth of 1 Mbit/s. */
-const thin = { roundTripMs: 600, bytesPerSecond: 125_000 };
-const near = { roundTripMs: 0, bytesPerSecond: 1_000_000 };
+const slowShape = { roundTripMs: 600, bytesPerSecond: 125_000 };
+const lowLatencyShape = { roundTripMs: 0, bytesPerSecond: 1_000_000 };
 
 /** A value that takes 16 s to transfer at 1 Mbit/s. */
-const long = 'x'.repeat(2_000_000);
+const largeValue = 'x'.repeat(2_000_000);
 
-const found = (value: string): Buffer =>
+const rangeResponseWith = (value: string): Buffer =>
   rangeResponse.encode({ kvs: [keyValue.create({ value })] });
 
-const quick = {
+const instantHandlers = {
   'KV/Put': (_, call) => call.reply(putResponse.encode({})),
   'KV/Range': (bytes, call) =>
-    call.reply(found(rangeRequest.decode(bytes).key === 'long' ? long : 'short')),
+    call.reply(rangeResponseWith(rangeRequest.decode(bytes).key === 'long' ? largeValue : 'short')),
   'Lease/LeaseGrant': (_, call) => call.reply(leaseGrantResponse.encode({ ID: 1n, TTL: 5 })),
   'Lease/LeaseKeepAlive': (_, call) => call.reply(leaseKeepAliveResponse.encode({ TTL: 5 })),
 } satisfies Record<string, Handle>;
@@ -45,15 +45,17 @@ function delayed(ms: number, handle: Handle): Handle {
 }
 
 test('the client accepts a late response from the first server after it has also sent the request to a second server', async (t) => {
-  const link = await SlowLink.start(t, near, { 'KV/Range': delayed(8000, quick['KV/Range']) });
+  const link = await SlowLink.start(t, lowLatencyShape, {
+    'KV/Range': delayed(8000, instantHandlers['KV/Range']),
+  });
   using store = connect({ endpoints: [link.endpoint] });
   assert.equal(await link.run(store.get('a')), 'short');
   assert.equal(link.opened, 2);
 });
 
 test('the client sends a read to the next server if the first does not respond', async (t) => {
-  const handlers: Handle[] = [() => {}, quick['KV/Range']];
-  const link = await SlowLink.start(t, near, {
+  const handlers: Handle[] = [() => {}, instantHandlers['KV/Range']];
+  const link = await SlowLink.start(t, lowLatencyShape, {
     'KV/Range': (bytes, call) => handlers.shift()?.(bytes, call),
   });
   using store = connect({ endpoints: [link.endpoint] });
@@ -63,38 +65,40 @@ test('the client sends a read to the next server if the first does not respond',
 
 for (const delayMs of [0, 4000]) {
   test(`a large response that starts after ${delayMs} ms is transferred only once`, async (t) => {
-    const link = await SlowLink.start(t, thin, { 'KV/Range': delayed(delayMs, quick['KV/Range']) });
+    const link = await SlowLink.start(t, slowShape, {
+      'KV/Range': delayed(delayMs, instantHandlers['KV/Range']),
+    });
     using store = connect({ endpoints: [link.endpoint] });
-    assert.ok((await link.run(store.get('long'))) === long);
-    assert.ok(link.down.carriedBytes < 1.01 * long.length, `${link.down.carriedBytes} bytes`);
+    assert.ok((await link.run(store.get('long'))) === largeValue);
+    assert.ok(link.down.carriedBytes < 1.01 * largeValue.length, `${link.down.carriedBytes} bytes`);
   });
 }
 
 test('a large request is sent once, and a keepalive ping queued behind it does not close the connection', async (t) => {
-  const link = await SlowLink.start(t, { ...thin, bytesPerSecond: 50_000 }, quick);
+  const link = await SlowLink.start(t, { ...slowShape, bytesPerSecond: 50_000 }, instantHandlers);
   using store = connect({ endpoints: [link.endpoint] });
-  await link.run(store.put('a', long));
-  assert.ok(link.up.carriedBytes < 1.01 * long.length, `${link.up.carriedBytes} bytes`);
+  await link.run(store.put('a', largeValue));
+  assert.ok(link.up.carriedBytes < 1.01 * largeValue.length, `${link.up.carriedBytes} bytes`);
 });
 
 test('an explicit timeoutMs also aborts a large transfer that is making progress', async (t) => {
-  const link = await SlowLink.start(t, thin, quick);
+  const link = await SlowLink.start(t, slowShape, instantHandlers);
   using store = connect({ endpoints: [link.endpoint], timeoutMs: 10_000 });
-  await assert.rejects(link.run(store.put('a', long)), { code: 4, mayHaveHappened: true });
+  await assert.rejects(link.run(store.put('a', largeValue)), { code: 4, mayHaveHappened: true });
   await assert.rejects(link.run(store.get('long')), { code: 4, mayHaveHappened: false });
   assert.ok(link.nowMs < 20_500, `${link.nowMs} ms`);
 });
 
 test('the default client timeout, paused during a large upload, resumes once the upload is complete', async (t) => {
-  const link = await SlowLink.start(t, thin, { 'KV/Put': () => {} });
+  const link = await SlowLink.start(t, slowShape, { 'KV/Put': () => {} });
   using store = connect({ endpoints: [link.endpoint] });
-  await assert.rejects(link.run(store.put('a', long)), { code: 4, mayHaveHappened: true });
+  await assert.rejects(link.run(store.put('a', largeValue)), { code: 4, mayHaveHappened: true });
   assert.ok(link.nowMs > 25_000 && link.nowMs < 35_000, `${link.nowMs} ms`);
 });
 
 test('the default client timeout grows with the round-trip time', async (t) => {
-  const handlers = { 'KV/Put': delayed(12_000, quick['KV/Put']) };
-  const shape = { ...thin };
+  const handlers = { 'KV/Put': delayed(12_000, instantHandlers['KV/Put']) };
+  const shape = { ...slowShape };
   const link = await SlowLink.start(t, shape, handlers);
   using far = connect({ endpoints: [link.endpoint] });
   await link.run(far.put('a', 'x'));
@@ -104,20 +108,20 @@ test('the default client timeout grows with the round-trip time', async (t) => {
 });
 
 test('a small call does not wait for a large request or response to finish', async (t) => {
-  const link = await SlowLink.start(t, thin, quick);
+  const link = await SlowLink.start(t, slowShape, instantHandlers);
   using store = connect({ endpoints: [link.endpoint] });
-  for (const begin of [() => store.put('a', long), () => store.get('long')]) {
-    const moving: Promise<unknown> = begin();
-    await link.pass(5000);
-    const askedMs = link.nowMs;
+  for (const begin of [() => store.put('a', largeValue), () => store.get('long')]) {
+    const transfer: Promise<unknown> = begin();
+    await link.advance(5000);
+    const startMs = link.nowMs;
     await link.run(store.get('a'));
-    assert.ok(link.nowMs - askedMs < 2000, `${link.nowMs - askedMs} ms`);
-    await link.run(moving);
+    assert.ok(link.nowMs - startMs < 2000, `${link.nowMs - startMs} ms`);
+    await link.run(transfer);
   }
 });
 
 test('a 5 s lease survives while large requests and responses saturate the link', async (t) => {
-  const link = await SlowLink.start(t, thin, quick);
+  const link = await SlowLink.start(t, slowShape, instantHandlers);
   using store = connect({ endpoints: [link.endpoint] });
   const lease = await link.run(store.lease(5));
   const puts = Array.from({ length: 50 }, () => store.put('a', 'x'.repeat(50_000)));
@@ -126,14 +130,14 @@ test('a 5 s lease survives while large requests and responses saturate the link'
 });
 
 test('a 5 s lease survives when each renewal takes 3 s', async (t) => {
-  const link = await SlowLink.start(t, thin, {
-    'Lease/LeaseGrant': delayed(1000, quick['Lease/LeaseGrant']),
-    'Lease/LeaseKeepAlive': delayed(2300, quick['Lease/LeaseKeepAlive']),
+  const link = await SlowLink.start(t, slowShape, {
+    'Lease/LeaseGrant': delayed(1000, instantHandlers['Lease/LeaseGrant']),
+    'Lease/LeaseKeepAlive': delayed(2300, instantHandlers['Lease/LeaseKeepAlive']),
   });
   using store = connect({ endpoints: [link.endpoint] });
   const lease = await link.run(store.lease(5));
   const { opened } = link;
-  await link.pass(30_000);
+  await link.advance(30_000);
   assert.equal(lease.signal.aborted, false);
   assert.equal(link.opened, opened);
 });
@@ -141,43 +145,43 @@ test('a 5 s lease survives when each renewal takes 3 s', async (t) => {
 test('the client reports a lease as lost in time if renewals get no response, and stops renewing it', async (t) => {
   let grantedMs = 0;
   let renewals = 0;
-  const link = await SlowLink.start(t, thin, {
+  const link = await SlowLink.start(t, slowShape, {
     'Lease/LeaseGrant': (bytes, call) => {
       grantedMs = performance.now();
-      quick['Lease/LeaseGrant'](bytes, call);
+      instantHandlers['Lease/LeaseGrant'](bytes, call);
     },
     'Lease/LeaseKeepAlive': () => renewals++,
   });
   using store = connect({ endpoints: [link.endpoint] });
   const lease = await link.run(store.lease(5));
-  await link.pass(grantedMs + 5000 - link.nowMs);
+  await link.advance(grantedMs + 5000 - link.nowMs);
   assert.equal(lease.signal.aborted, true);
-  await link.pass(thin.roundTripMs);
+  await link.advance(slowShape.roundTripMs);
   const before = renewals;
-  await link.pass(10_000);
+  await link.advance(10_000);
   assert.equal(renewals, before);
 });
 
 test('lease renewals share the main connection if the server allows no second one', async (t) => {
-  const link = await SlowLink.start(t, thin, quick);
+  const link = await SlowLink.start(t, slowShape, instantHandlers);
   link.maxConnections = 1;
   using store = connect({ endpoints: [link.endpoint] });
   await link.run(store.put('a', 'x'));
   const lease = await link.run(store.lease(5));
-  await link.pass(20_000);
+  await link.advance(20_000);
   assert.equal(lease.signal.aborted, false);
 });
 
 test('after lease renewals fail over, the next write avoids the idle connection to the old server', async (t) => {
   const handlers: Handle[] = [() => {}];
-  const link = await SlowLink.start(t, near, {
-    ...quick,
+  const link = await SlowLink.start(t, lowLatencyShape, {
+    ...instantHandlers,
     'Lease/LeaseKeepAlive': (bytes, call) =>
-      (handlers.shift() ?? quick['Lease/LeaseKeepAlive'])(bytes, call),
+      (handlers.shift() ?? instantHandlers['Lease/LeaseKeepAlive'])(bytes, call),
   });
   using store = connect({ endpoints: [link.endpoint] });
   await link.run(Promise.all([store.put('a', 'x'), store.lease(5)]));
-  await link.pass(5000);
+  await link.advance(5000);
   const { opened } = link;
   await link.run(store.put('a', 'y'));
   assert.equal(link.opened, opened + 1);
@@ -207,7 +211,7 @@ for (const [what, valueBytes, delayMs, expected] of [
 test('the client renews a lease in time despite various failures of some servers', async (t) => {
   const faults = [apiError('corrupt'), new GrpcError(codes.internal, 'transport: broken')];
   faults.push(...faults);
-  const link = await SlowLink.start(t, near, {
+  const link = await SlowLink.start(t, lowLatencyShape, {
     'Lease/LeaseGrant': (_, call) => call.reply(leaseGrantResponse.encode({ ID: 1n, TTL: 9 })),
     'Lease/LeaseKeepAlive'(_, call) {
       const fault = faults.shift();
@@ -217,7 +221,7 @@ test('the client renews a lease in time despite various failures of some servers
   });
   using store = connect({ endpoints: [link.endpoint] });
   const lease = await link.run(store.lease(9));
-  await link.pass(12_000);
+  await link.advance(12_000);
   assert.deepEqual([lease.signal.aborted, faults], [false, []]);
 });
 
@@ -227,7 +231,7 @@ test('the client tries a distant server even if a nearby learner always connects
   });
   const voter = await SlowLink.start(
     t,
-    { ...near, roundTripMs: 1500 },
+    { ...lowLatencyShape, roundTripMs: 1500 },
     {
       'KV/Put': (_, call) =>
         call.reply(putResponse.encode({ header: responseHeader.create({ revision: 7 }) })),

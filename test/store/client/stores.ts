@@ -33,7 +33,7 @@ function flagsOf({ tls, flags = [] }: StoreOptions): readonly string[] {
   return ['--cert-file', certFile, '--key-file', keyFile, ...flags];
 }
 
-const startOwn: StartStore = async (options = {}) => {
+const startRaftwright: StartStore = async (options = {}) => {
   const { tls } = options;
   const peers = tls
     ? [
@@ -65,10 +65,10 @@ export const startEtcd: StartStore = async (options = {}) => {
 };
 
 /** Registers a test twice: against this store, and against etcd. */
-export function testWithEach(
+export function testWithBothStores(
   name: string,
   work: (start: StartStore, t: TestContext) => Promise<void>,
 ): void {
-  test(name, (t) => work(startOwn, t));
+  test(name, (t) => work(startRaftwright, t));
   test(`${name}; with etcd`, needsEtcd, (t) => work(startEtcd, t));
 }

@@ -21,7 +21,7 @@ async function realClient(t: TestContext) {
   return store.client;
 }
 
-async function scriptedLease(t: TestContext, { onGrant = () => {}, onRenewal = () => {} }) {
+async function leaseFromMockServer(t: TestContext, { onGrant = () => {}, onRenewal = () => {} }) {
   const grant: Method = {
     kind: 'unary',
     handle(_, call) {
@@ -68,13 +68,13 @@ test('whileLeading aborts its callback after a host suspend', { timeout: hangMs 
 
 test('a lease that survives a host suspend is renewed at once', { timeout: hangMs }, async (t) => {
   const renewal = new AbortController();
-  const lease = await scriptedLease(t, { onRenewal: () => renewal.abort() });
+  const lease = await leaseFromMockServer(t, { onRenewal: () => renewal.abort() });
   suspend(ttlMs / 2);
   await once(renewal.signal, 'abort');
   assert.equal(lease.signal.aborted, false);
 });
 
 test('a host suspend during a LeaseGrant call counts towards the TTL of the lease', async (t) => {
-  const lease = await scriptedLease(t, { onGrant: () => suspend(2 * ttlMs) });
+  const lease = await leaseFromMockServer(t, { onGrant: () => suspend(2 * ttlMs) });
   assert.equal(lease.signal.aborted, true);
 });

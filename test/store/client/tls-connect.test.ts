@@ -14,38 +14,41 @@ import { connectSecurely } from '../../../src/store/client/tls-connect.ts';
 import { readTls } from '../../../src/store/client/tls-options.ts';
 import { pemOf as blockOf, certificatesIn } from '../../../src/store/x509/index.ts';
 import { parseAddress } from '../../../src/transport/index.ts';
-import { addressOf, listening } from '../../transport/tcp-helpers.ts';
+import { addressOf, listenLocally } from '../../transport/tcp-helpers.ts';
 import {
   commonName,
   der,
   has,
   host,
-  type Issued,
+  type IssuedCertificate,
   issue,
   issueCa,
   leaf,
+  oneByte,
   pemOf,
   revoke,
   sequence,
-  small,
 } from '../x509/issuing.ts';
 
 const root = issueCa(null);
 const team = issueCa(root, { extensions: [has.constraints([host('team.example')])] });
 
-const named = (...names: readonly string[]): Issued =>
+const named = (...names: readonly string[]): IssuedCertificate =>
   issue(team, { subject: sequence(...names.map((name) => commonName(name))) });
 
 /** Connects to a server that presents this certificate. Returns `accepted`, or the reason for the rejection. */
 async function verdictOn(
-  own: Issued,
+  certificate: IssuedCertificate,
   options: ConnectionOptions,
-  further = [team],
+  intermediates = [team],
 ): Promise<string> {
-  const server = createServer({ cert: pemOf([own, ...further]), key: own.key }, (socket) => {
-    socket.on('error', () => {}).end('accepted');
-  });
-  const { host, port } = parseAddress(addressOf(await listening(server)));
+  const server = createServer(
+    { cert: pemOf([certificate, ...intermediates]), key: certificate.key },
+    (socket) => {
+      socket.on('error', () => {}).end('accepted');
+    },
+  );
+  const { host, port } = parseAddress(addressOf(await listenLocally(server)));
   const socket = connectSecurely({ host, port }, readTls({ ca: root.cert, ...options }));
   const verdict = await new Promise((resolve) => socket.on('data', resolve).on('error', resolve));
   server.close();
@@ -54,8 +57,8 @@ async function verdictOn(
 
 test('the client does not match a host against the common name, which could evade name constraints', async () => {
   const servername = 'db.team.example';
-  const proper = issue(team, { extensions: [has.names(host(servername))] });
-  assert.equal(await verdictOn(proper, { servername }), 'accepted');
+  const valid = issue(team, { extensions: [has.names(host(servername))] });
+  assert.equal(await verdictOn(valid, { servername }), 'accepted');
   for (const name of [servername, 'db.payroll.example']) {
     const verdict = await verdictOn(named(name), { servername: name });
     assert.match(verdict, /not for the host db.*common name is ignored/);
@@ -63,57 +66,58 @@ test('the client does not match a host against the common name, which could evad
 });
 
 test('with a custom checkServerIdentity, name constraints also cover common names', async () => {
-  const verdict = (own: Issued, servername: string) =>
-    verdictOn(own, { servername, checkServerIdentity });
+  const verdict = (certificate: IssuedCertificate, servername: string) =>
+    verdictOn(certificate, { servername, checkServerIdentity });
   assert.equal(await verdict(named('db.team.example'), 'db.team.example'), 'accepted');
   assert.match(await verdict(named('db.team.example'), 'web.team.example'), /not cert's CN/);
-  for (const own of [
+  for (const certificate of [
     named('db.payroll.example'),
     named('*.payroll.example'),
     named('db.payroll.example', 'db.team.example'),
   ]) {
-    assert.match(await verdict(own, 'db.payroll.example'), /name constraints that forbid/);
+    assert.match(await verdict(certificate, 'db.payroll.example'), /name constraints that forbid/);
   }
 });
 
 test('a custom checkServerIdentity receives the chain up to the trusted CA', async () => {
   const issuers: unknown[] = [];
-  const pin = (_: string, shown: object): undefined => {
-    const { issuerCertificate: first } = shown as DetailedPeerCertificate;
+  const pin = (_: string, peerCertificate: object): undefined => {
+    const { issuerCertificate: first } = peerCertificate as DetailedPeerCertificate;
     const second = first.issuerCertificate;
     issuers.push(...[first, second, second.issuerCertificate].map(({ raw }) => raw));
   };
   assert.equal(await verdictOn(named('db'), { checkServerIdentity: pin }), 'accepted');
-  const derOf = ({ cert }: Issued) => Buffer.from(cert.replace(/-----.*/g, ''), 'base64');
+  const derOf = ({ cert }: IssuedCertificate) =>
+    Buffer.from(cert.replace(/-----.*/g, ''), 'base64');
   assert.deepEqual(issuers, [team, root, root].map(derOf));
 });
 
 test('the client applies its own server certificate checks even with the crl or secureContext option', async () => {
   const servername = 'db.team.example';
-  const proper = issue(team, { extensions: [has.names(host(servername))] });
+  const valid = issue(team, { extensions: [has.names(host(servername))] });
   const secureContext = createSecureContext({ ca: root.cert });
   for (const options of [{ crl: revoke(root, []) }, { ca: undefined, secureContext }]) {
-    assert.equal(await verdictOn(proper, { servername, ...options }), 'accepted');
+    assert.equal(await verdictOn(valid, { servername, ...options }), 'accepted');
     assert.match(await verdictOn(named(servername), { servername, ...options }), /is ignored/);
   }
 });
 
 test('the client rejects a revoked CA, even if it is trusted and the server does not send it', async () => {
-  const own = leaf(team);
+  const certificate = leaf(team);
   const ca = pemOf([root, team]);
-  assert.match(await verdictOn(own, { crl: revoke(team, [own]) }), /is revoked/);
+  assert.match(await verdictOn(certificate, { crl: revoke(team, [certificate]) }), /is revoked/);
   assert.match(
-    await verdictOn(own, { crl: [revoke(team, []), revoke(root, [team])] }),
+    await verdictOn(certificate, { crl: [revoke(team, []), revoke(root, [team])] }),
     /is revoked/,
   );
-  assert.match(await verdictOn(own, { ca, crl: revoke(root, [team]) }, []), /is revoked/);
-  const namesake = leaf(team, { serial: team.serial });
-  assert.equal(await verdictOn(own, { ca, crl: revoke(team, [namesake]) }), 'accepted');
+  assert.match(await verdictOn(certificate, { ca, crl: revoke(root, [team]) }, []), /is revoked/);
+  const sameSerial = leaf(team, { serial: team.serial });
+  assert.equal(await verdictOn(certificate, { ca, crl: revoke(team, [sameSerial]) }), 'accepted');
   assert.throws(() => readTls({ crl: 'no list' }), /^TypeError: .*tls\.crl.*not a complete/);
 });
 
 test('an unparsable CA in tls.ca is skipped, and named in the error if it was needed', async () => {
-  const unreadable = issueCa(null, { serial: small(0x80) });
+  const unreadable = issueCa(null, { serial: oneByte(0x80) });
   assert.equal(await verdictOn(leaf(team), { ca: pemOf([unreadable, root]) }), 'accepted');
   assert.match(
     await verdictOn(leaf(unreadable), { ca: unreadable.cert }, []),
@@ -126,16 +130,16 @@ test('an unparsable CA in tls.ca is skipped, and named in the error if it was ne
 });
 
 test('the client accepts a private key that is encrypted with a passphrase', () => {
-  const own = leaf(team);
+  const certificate = leaf(team);
   for (const type of ['pkcs8', 'sec1'] as const) {
-    const key = own.keys.privateKey.export({
+    const key = certificate.keys.privateKey.export({
       type,
       format: 'pem',
       cipher: 'aes-256-cbc',
       passphrase: 'secret',
     });
-    readTls({ cert: own.cert, key, passphrase: 'secret' });
-    assert.throws(() => readTls({ cert: own.cert, key, passphrase: 'wrong' }), /tls\.key/);
+    readTls({ cert: certificate.cert, key, passphrase: 'secret' });
+    assert.throws(() => readTls({ cert: certificate.cert, key, passphrase: 'wrong' }), /tls\.key/);
   }
 });
 
@@ -157,7 +161,7 @@ const trust = (...purposes: readonly ('server' | 'client' | 'any')[]): Buffer =>
 const reject: typeof trust = (...purposes) => der(0xa0, trust(...purposes).subarray(2));
 
 /** Formats a certificate with trust settings, as `openssl x509 -trustout` does. */
-function withTrust({ cert }: Issued, ...settings: readonly Buffer[]): string {
+function withTrust({ cert }: IssuedCertificate, ...settings: readonly Buffer[]): string {
   const bytes = Buffer.concat([new X509Certificate(cert).raw, sequence(...settings)]);
   return blockOf('TRUSTED CERTIFICATE', bytes);
 }
@@ -204,15 +208,18 @@ test('the client warns if its CRL has expired or was issued by an unrelated CA',
     return codes.splice(0);
   };
   const foreign = revoke(issueCa(null), []);
-  const ofSameName = revoke(issueCa(null, { subject: team.subject }), []);
+  const sameSubjectCrl = revoke(issueCa(null, { subject: team.subject }), []);
   assert.deepEqual(await warningsOf(), []);
   assert.deepEqual(await warningsOf(revoke(root, [])), []);
   assert.deepEqual(await warningsOf(foreign, revoke(team, [], 1)), []);
   assert.deepEqual(await warningsOf(revoke(team, [], -0.5)), ['RAFTWRIGHT_CRL_EXPIRED']);
   assert.deepEqual(await warningsOf(foreign), ['RAFTWRIGHT_CRL_UNRELATED']);
-  assert.deepEqual(await warningsOf(ofSameName), ['RAFTWRIGHT_CRL_UNRELATED']);
-  const own = leaf(team);
-  assert.match(await verdictOn(own, { crl: revoke(team, [own], -0.5) }), /is revoked/);
+  assert.deepEqual(await warningsOf(sameSubjectCrl), ['RAFTWRIGHT_CRL_UNRELATED']);
+  const certificate = leaf(team);
+  assert.match(
+    await verdictOn(certificate, { crl: revoke(team, [certificate], -0.5) }),
+    /is revoked/,
+  );
 });
 
 test('a crl that expires while the client runs causes one warning', (t) => {

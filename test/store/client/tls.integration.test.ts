@@ -4,10 +4,10 @@ import assert from 'node:assert/strict';
 import { createServer } from 'node:net';
 import { test } from 'node:test';
 import { connect, StoreError } from '../../../src/store/client/index.ts';
-import { own } from '../../transport/certificates.ts';
+import { trusted } from '../../transport/certificates.ts';
 import { Members } from '../server/members.ts';
 import { TestCa } from './certificates.ts';
-import { testWithEach } from './stores.ts';
+import { testWithBothStores } from './stores.ts';
 
 type Tls = NonNullable<Parameters<typeof connect>[0]['tls']>;
 
@@ -20,16 +20,16 @@ async function errorOf(endpoint: string, tls?: Tls, timeoutMs = 60_000): Promise
   return error;
 }
 
-testWithEach(
+testWithBothStores(
   'a client with a certificate connects to a store that requires mutual TLS',
   async (start) => {
     const root = new TestCa();
     // Both sides trust only this CA, which is not a root.
-    const authority = new TestCa(root);
-    const ca = authority.cert;
-    const flags = ['--client-cert-auth', '--trusted-ca-file', authority.certFile];
-    const url = await start({ tls: [authority.issue('server'), authority], flags });
-    const { cert, key } = authority.issue('client');
+    const issuer = new TestCa(root);
+    const ca = issuer.cert;
+    const flags = ['--client-cert-auth', '--trusted-ca-file', issuer.certFile];
+    const url = await start({ tls: [issuer.issue('server'), issuer], flags });
+    const { cert, key } = issuer.issue('client');
     const store = connect({ endpoints: [url], tls: { ca, cert, key } });
     await store.put('a', 'x'.repeat(1_000_000));
     assert.equal((await store.get('a'))?.length, 1_000_000);
@@ -40,43 +40,46 @@ testWithEach(
     store.close();
 
     const refusal = /requires? a different client certificate/;
-    const strangers = {
+    const rejectedCertificates = {
       'without a certificate': {},
       'from another CA': new TestCa().issue('client'),
       'from the parent CA': root.issue('client'),
-      'self-signed': own,
-      expired: authority.issue('expired', { days: -1 }),
-      'with only the serverAuth usage': authority.issue('server-only', { usage: 'serverAuth' }),
+      'self-signed': trusted,
+      expired: issuer.issue('expired', { days: -1 }),
+      'with only the serverAuth usage': issuer.issue('server-only', { usage: 'serverAuth' }),
     };
-    const refused = Object.entries(strangers).map(async ([name, certificate]) => {
+    const refused = Object.entries(rejectedCertificates).map(async ([name, certificate]) => {
       assert.match((await errorOf(url, { ca, ...certificate }, 5000)).message, refusal, name);
     });
     await Promise.all(refused);
   },
 );
 
-testWithEach('the client error explains why a server certificate was rejected', async (start) => {
-  const authority = new TestCa();
-  const ca = authority.cert;
-  const server = authority.issue('server', { names: 'DNS:store.test' });
-  const good = await start({ tls: [server, authority] });
-  const old = await start({ tls: [authority.issue('old', { days: -1 }), authority] });
-  assert.match((await errorOf(good)).message, /not issued by a CA in tls\.ca/);
-  assert.match((await errorOf(good, { ca: new TestCa().cert })).message, /not issued by a CA/);
-  assert.match(
-    (await errorOf(good, { ca })).message,
-    /not for the host 127\.0\.0\.1, but for DNS:store/,
-  );
-  assert.match((await errorOf(old, { ca })).message, /has expired/);
-  const { message } = await errorOf(`${old},${good}`, { ca });
-  for (const one of [/has expired/, /not for the host/]) assert.match(message, one);
+testWithBothStores(
+  'the client error explains why a server certificate was rejected',
+  async (start) => {
+    const issuer = new TestCa();
+    const ca = issuer.cert;
+    const server = issuer.issue('server', { names: 'DNS:store.test' });
+    const good = await start({ tls: [server, issuer] });
+    const old = await start({ tls: [issuer.issue('old', { days: -1 }), issuer] });
+    assert.match((await errorOf(good)).message, /not issued by a CA in tls\.ca/);
+    assert.match((await errorOf(good, { ca: new TestCa().cert })).message, /not issued by a CA/);
+    assert.match(
+      (await errorOf(good, { ca })).message,
+      /not for the host 127\.0\.0\.1, but for DNS:store/,
+    );
+    assert.match((await errorOf(old, { ca })).message, /has expired/);
+    const { message } = await errorOf(`${old},${good}`, { ca });
+    for (const one of [/has expired/, /not for the host/]) assert.match(message, one);
 
-  const store = connect({ endpoints: [good], tls: { ca, servername: 'store.test' } });
-  assert.equal(await store.get('a'), undefined);
-  store.close();
-  const plain = await errorOf(good.replace('https', 'http'), undefined, 5000);
-  assert.match(plain.message, /If it uses TLS, write https:/);
-});
+    const store = connect({ endpoints: [good], tls: { ca, servername: 'store.test' } });
+    assert.equal(await store.get('a'), undefined);
+    store.close();
+    const plain = await errorOf(good.replace('https', 'http'), undefined, 5000);
+    assert.match(plain.message, /If it uses TLS, write https:/);
+  },
+);
 
 test('the client error identifies a server that does not use TLS, or does not speak gRPC', async () => {
   const { ports } = await Members.start(1);

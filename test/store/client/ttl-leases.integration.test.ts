@@ -11,7 +11,7 @@ import { Channel } from '../../../src/store/client/channel.ts';
 import { parseEndpoints } from '../../../src/store/client/endpoints.ts';
 import { StoreClient, text } from '../../../src/store/client/index.ts';
 import { hangMs } from '../../support/process.ts';
-import { testWithEach } from './stores.ts';
+import { testWithBothStores } from './stores.ts';
 
 /** Opens a client, plus helpers to inspect a key's lease, which the client API does not expose. */
 function open(endpoint: string) {
@@ -35,7 +35,7 @@ function open(endpoint: string) {
   };
 }
 
-testWithEach(
+testWithBothStores(
   'a key with ttlSeconds expires, and never early, whichever call wrote it',
   async (start) => {
     using store = open(await start()).store;
@@ -67,7 +67,7 @@ testWithEach(
   },
 );
 
-testWithEach(
+testWithBothStores(
   'keys with ttlSeconds share leases, which last slightly longer than requested',
   async (start, t) => {
     using client = open(await start());
@@ -96,7 +96,7 @@ testWithEach(
   },
 );
 
-testWithEach(
+testWithBothStores(
   'only one of several ifAbsent puts writes, and increment keeps the expiry of a counter',
   async (start) => {
     using client = open(await start());

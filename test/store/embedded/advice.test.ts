@@ -77,7 +77,7 @@ test('messages of an embedded member adapt to the options and flags that were pa
 });
 
 function* remedies(): Iterable<Text> {
-  const faults = [
+  const failures = [
     ...(
       [
         'portClosed',
@@ -104,9 +104,9 @@ function* remedies(): Iterable<Text> {
       'this is node a, and not b',
     ].map((reason) => ({ reason })),
   ];
-  for (const fault of faults) {
+  for (const failure of failures) {
     const other = { name: 'b', url: 'http://b:2380', id: 11n };
-    yield linkProblem({ kind: 'unreachable', ...fault }, other, true).remedy;
+    yield linkProblem({ kind: 'unreachable', ...failure }, other, true).remedy;
   }
   const flags = parseMemberFlags(['--data-dir=d'], {});
   for (const prospect of ['noOption', 'alone', 'noMajority', 'unknown'] as const) {
@@ -145,17 +145,17 @@ test('message templates refer only to existing flags, and never render a doubled
 });
 
 test('each startup failure has an error code, and user-supplied strings do not affect its classification', () => {
-  for (const words of [
+  for (const userInput of [
     'plain',
     '--name',
     'x is damaged: y',
     'run "etcdctl a" b',
     'a ENOSPC: it is in use by b',
   ]) {
-    const flags = parseMemberFlags([`--data-dir=/${words}`, `--name=${words}`], {});
+    const flags = parseMemberFlags([`--data-dir=/${userInput}`, `--name=${userInput}`], {});
     const refusal = (problem: StoreRefusal['problem'], cause?: Error): Error =>
-      new StoreRefusal(problem, `/${words}`, 'it is so', `/${words}`, cause);
-    const full = Object.assign(quotaError('write'), { message: words });
+      new StoreRefusal(problem, `/${userInput}`, 'it is so', `/${userInput}`, cause);
+    const full = Object.assign(quotaError('write'), { message: userInput });
     for (const [error, code] of [
       [refusal('damaged'), 'DIRECTORY_DAMAGED'],
       [refusal('missing'), 'DIRECTORY_DAMAGED'],
@@ -166,10 +166,10 @@ test('each startup failure has an error code, and user-supplied strings do not a
       [lostDataError('it is empty', flags), 'DIRECTORY_LOST'],
       [memberRemovedError(flags), 'MEMBER_REMOVED'],
       [joinFailedError(notAdded(flags), []), 'MEMBER_NOT_ADDED'],
-      [joinFailedError(noResponse, [words]), 'NO_MAJORITY'],
-      [joinFailedError(noMajority, [words]), 'NO_MAJORITY'],
-      [new Error(words, { cause: full }), 'EDQUOT'],
-      [new Error(words), 'FAILED'],
+      [joinFailedError(noResponse, [userInput]), 'NO_MAJORITY'],
+      [joinFailedError(noMajority, [userInput]), 'NO_MAJORITY'],
+      [new Error(userInput, { cause: full }), 'EDQUOT'],
+      [new Error(userInput), 'FAILED'],
     ] as const) {
       const failure = failureOf(error, flags.dataDir);
       assert.equal(failure.code, code);

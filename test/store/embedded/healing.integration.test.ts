@@ -6,11 +6,11 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { type Store, startStore } from '../../../src/store/embedded/index.ts';
-import { firstOf, flipBit } from '../../library/damaged-site.ts';
+import { firstFileEndingIn, flipBit } from '../../library/damaged-site.ts';
 import { hangMs } from '../../support/process.ts';
 import { freeAddresses, until } from '../../transport/tcp-helpers.ts';
 
-async function site(t: TestContext) {
+async function startMembers(t: TestContext) {
   const root = mkdtempSync(join(tmpdir(), 'raftwright-embedded-'));
   const peers = await freeAddresses('a', 'b', 'c');
   const stores: Store[] = [];
@@ -36,15 +36,15 @@ async function site(t: TestContext) {
   const [a, b, c] = [await start('a'), await start('b'), await start('c')];
   await Promise.all([a.ready, b.ready, c.ready]);
   await a.client.put('key', 'first');
-  const damageA = (): Promise<void> => flipBit(firstOf(join(root, 'a'), '.wal'), 250);
-  return { a, b, c, root, start, stopAll, damageA, lines };
+  const corruptA = (): Promise<void> => flipBit(firstFileEndingIn(join(root, 'a'), '.wal'), 250);
+  return { a, b, c, root, start, stopAll, damageA: corruptA, lines };
 }
 
 test('an embedded member keeps its endpoint while it repairs corruption, and its client and an open watch keep working', async (t) => {
-  const { a, b, damageA, lines } = await site(t);
+  const { a, b, damageA: corruptA, lines } = await startMembers(t);
   const changes = a.client.watch('key', { from: 1 })[Symbol.asyncIterator]();
   assert.equal((await changes.next()).value?.value, 'first');
-  await damageA();
+  await corruptA();
   await until('a quarantines its corrupt files', () =>
     lines.some((line) => /^a: .*quarantined its damaged files/.test(line)),
   );
@@ -58,9 +58,9 @@ test('an embedded member keeps its endpoint while it repairs corruption, and its
 });
 
 test('a corrupt embedded member can start before its peers, and be stopped while it waits for them', async (t) => {
-  const { start, stopAll, damageA } = await site(t);
+  const { start, stopAll, damageA: corruptA } = await startMembers(t);
   await stopAll();
-  await damageA();
+  await corruptA();
   await assert.rejects(start('a', []), /\.wal.* is damaged.*--rejoin/);
   const waiting = await start('a');
   await waiting.stop();
@@ -73,7 +73,7 @@ test('a corrupt embedded member can start before its peers, and be stopped while
 });
 
 test('a wiped member reports ready only once it is a voter again, so that the next member can be wiped safely', async (t) => {
-  const { a, b, c, start, root } = await site(t);
+  const { a, b, c, start, root } = await startMembers(t);
   for (const [name, old] of Object.entries({ a, b, c })) {
     await old.stop();
     rmSync(join(root, name), { recursive: true });

@@ -11,11 +11,11 @@ import { needsSmallDisk, SmallDisk } from '../server/space/small-disk.ts';
 
 const value = 'v'.repeat(10_000);
 const quota = '--quota-backend-bytes=200000';
-const small = { timeoutMs: hangMs, flags: [quota] };
-const isFull = { code: 8, message: /database space exceeded/ };
+const smallQuota = { timeoutMs: hangMs, flags: [quota] };
+const quotaExceeded = { code: 8, message: /database space exceeded/ };
 
 test('an embedded store keeps old revisions until the quota is nearly full, then compacts the oldest', async () => {
-  await using cluster = await startCluster(3, small);
+  await using cluster = await startCluster(3, smallQuota);
   const { client } = cluster;
   const first = await client.put('k', 'first');
   for (let count = 0; count < 18; count++) await client.put('k', value);
@@ -31,25 +31,25 @@ test('an embedded store keeps old revisions until the quota is nearly full, then
 });
 
 test('current keys can fill the quota of an embedded store, and deleting them frees it without a manual compaction', async () => {
-  await using store = await startStore(small);
+  await using store = await startStore(smallQuota);
   const fill = async (): Promise<void> => {
     for (let count = 0; count < 25; count++) await store.client.put(`k/${count}`, value);
   };
-  await assert.rejects(fill, isFull);
+  await assert.rejects(fill, quotaExceeded);
   await store.client.delete({ prefix: 'k/' });
   await store.client.put('k', value);
 });
 
 test('an embedded store honours an explicit history retention period, even if it must then reject puts', async () => {
   await using store = await startStore({
-    ...small,
+    ...smallQuota,
     flags: [quota, '--auto-compaction-retention=0'],
   });
   const first = await store.client.put('k', 'first');
   const fill = async (): Promise<void> => {
     for (let count = 0; count < 25; count++) await store.client.put('k', value);
   };
-  await assert.rejects(fill, isFull);
+  await assert.rejects(fill, quotaExceeded);
   assert.equal(await store.client.get('k', { revision: first }), 'first');
 });
 

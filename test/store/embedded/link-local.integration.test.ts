@@ -9,15 +9,15 @@ import { test } from 'node:test';
 import { repositoryFile, run } from '../../support/process.ts';
 
 const zone = 'Ve-0.1';
-const network = `
+const networkSetup = `
   ip link add ${zone} type veth peer name other
   for link in lo other ${zone}; do ip link set $link up; done
   for host in 1 2; do ip address add fe80::$host/64 dev ${zone} nodad; done
   until ip link show ${zone} | grep -q 'state UP'; do :; done
   exec "$@"`;
-const inNetwork = ['--map-root-user', '--net', 'sh', '-ec', network, 'sh'];
+const unshareArgs = ['--map-root-user', '--net', 'sh', '-ec', networkSetup, 'sh'];
 const skip =
-  spawnSync('unshare', [...inNetwork, 'true']).status !== 0 &&
+  spawnSync('unshare', [...unshareArgs, 'true']).status !== 0 &&
   'it needs root or user namespaces, and ip';
 
 for (const scheme of ['http', 'https']) {
@@ -28,7 +28,7 @@ for (const scheme of ['http', 'https']) {
     t.after(() => rmSync(directory, { recursive: true, force: true }));
     const program = [process.execPath, repositoryFile('dist/test/store/embedded/link-local.js')];
     const { status, stderr } = await run('unshare', [
-      ...inNetwork,
+      ...unshareArgs,
       ...program,
       directory,
       zone,

@@ -8,10 +8,10 @@ import { type Store, startStore } from '../../../src/store/embedded/index.ts';
 import { hangMs, repositoryFile, run } from '../../support/process.ts';
 
 const [directory = '', zone = '', scheme = ''] = process.argv.slice(2);
-const number = networkInterfaces()[zone]?.[0]?.scopeid;
+const scopeId = networkInterfaces()[zone]?.[0]?.scopeid;
 const peers = {
   a: `${scheme}://[fe80::1%${zone}]:2380`,
-  b: `${scheme}://[fe80::2%25${number}]:2380`,
+  b: `${scheme}://[fe80::2%25${scopeId}]:2380`,
 };
 
 const start = (name: string, host: string): Promise<Store> =>
@@ -31,7 +31,7 @@ for (const value of ['first', 'second']) {
   await using _b = await start('b', 'fe80::2');
   await a.client.put('k', value);
   assert.deepEqual(a.endpoints, [`http://[fe80::1%25${zone}]:2379`]);
-  for (const spelling of [zone, `25${zone}`, `${number}`]) {
+  for (const spelling of [zone, `25${zone}`, `${scopeId}`]) {
     const client = connect({ endpoints: [`[fe80::2%${spelling}]:2379`], timeoutMs: hangMs });
     assert.equal(await client.get('k'), value);
     client.close();

@@ -16,10 +16,10 @@ import { hangMs } from '../../support/process.ts';
 test('restarting an embedded store rewrites no unchanged file, even after membership changes', async (t) => {
   const scratch = mkdtempSync(join(tmpdir(), 'raftwright-restart-'));
   t.after(() => rmSync(scratch, { recursive: true, force: true }));
-  const [own, other, later] = (await freePorts(3)).map((port) => `127.0.0.1:${port}`);
+  const [ownAddress, other, later] = (await freePorts(3)).map((port) => `127.0.0.1:${port}`);
   const directory = join(scratch, 'data');
   const start = (): Promise<Store> =>
-    startStore({ name: 'a', directory, peers: `a=${own}`, timeoutMs: hangMs, log() {} });
+    startStore({ name: 'a', directory, peers: `a=${ownAddress}`, timeoutMs: hangMs, log() {} });
   const untilSaved = async (addresses: readonly unknown[]): Promise<void> => {
     const isSaved = (): boolean => {
       const saved = readBootstrap({ dataDir: directory });
@@ -33,7 +33,7 @@ test('restarting an embedded store rewrites no unchanged file, even after member
   await first.client.addMember(`${other}`);
   const { members } = await first.client.health();
   await first.client.removeMember(members.find(({ name }) => name !== 'a')?.id ?? '');
-  await untilSaved([own]);
+  await untilSaved([ownAddress]);
   await first.stop();
 
   // A hard link reveals whether a file is replaced.

@@ -14,9 +14,9 @@ import { connect, json } from '../../../src/store/client/index.ts';
 import { isStandaloneDirectory } from '../../../src/store/embedded/directories.ts';
 import { type LogLine, type StoreOptions, startStore } from '../../../src/store/embedded/index.ts';
 import { hangMs, repositoryFile, run } from '../../support/process.ts';
-import { foreign, own } from '../../transport/certificates.ts';
+import { trusted, untrusted } from '../../transport/certificates.ts';
 
-function scratch(t: TestContext): string {
+function tempDirectory(t: TestContext): string {
   const directory = mkdtempSync(join(tmpdir(), 'raftwright-embedded-'));
   t.after(() => rmSync(directory, { recursive: true, force: true }));
   return directory;
@@ -43,7 +43,7 @@ test('embedded stores in one process are independent, and each is reachable at i
 
 /** Runs a program whose temporary files go to a directory of their own. */
 async function runProgram(t: TestContext, body: string): Promise<string> {
-  const TMPDIR = scratch(t);
+  const TMPDIR = tempDirectory(t);
   const entry = repositoryFile('dist/programs/entry-store.js');
   const program = `import { startCluster, startStore } from ${JSON.stringify(entry)};\n${body}`;
   const args = ['--input-type=module', '-e', program];
@@ -88,7 +88,7 @@ test("an embedded member responds while the host program's event loop is blocked
 });
 
 test('the directory of startStore persists data, is private, and is locked against a second store', async (t) => {
-  const options = { ...longTimeout, directory: join(scratch(t), 'new', 'data') };
+  const options = { ...longTimeout, directory: join(tempDirectory(t), 'new', 'data') };
   const first = await startStore(options);
   await first.client.put('kept', 'yes');
   await assert.rejects(startStore(options), {
@@ -103,10 +103,10 @@ test('the directory of startStore persists data, is private, and is locked again
 });
 
 test('three embedded members with TLS and authentication start one by one, and form a cluster', async (t) => {
-  const directory = scratch(t);
+  const directory = tempDirectory(t);
   const [certFile, keyFile] = [join(directory, 'cert.pem'), join(directory, 'key.pem')];
-  writeFileSync(certFile, own.cert);
-  writeFileSync(keyFile, own.key);
+  writeFileSync(certFile, trusted.cert);
+  writeFileSync(keyFile, trusted.key);
   const peers = await peersOf(['a', 'b', 'c']);
   const tls = { certFile, keyFile, caFile: certFile };
   const start = (name: string, rootPassword = 'secret') =>
@@ -125,16 +125,16 @@ test('three embedded members with TLS and authentication start one by one, and f
   await a.client.put('shared', 'yes');
   assert.equal(await c.client.get('shared'), 'yes');
 
-  const trust = { ca: own.cert, checkServerIdentity: () => undefined };
-  const get = async (pair: typeof own): Promise<unknown> => {
+  const trust = { ca: trusted.cert, checkServerIdentity: () => undefined };
+  const get = async (pair: typeof trusted): Promise<unknown> => {
     const client = connect({ endpoints: b.endpoints, tls: { ...trust, ...pair } });
     return client.get('shared').finally(() => client.close());
   };
-  await assert.rejects(get(own), /user name is empty/);
+  await assert.rejects(get(trusted), /user name is empty/);
   const stranger = connectTls({
     port: Number(new URL(b.endpoints[0] ?? '').port),
     ...trust,
-    ...foreign,
+    ...untrusted,
   });
   stranger.on('error', () => {}).resume();
   await new Promise((resolve) => stranger.on('close', resolve));
@@ -149,7 +149,7 @@ test('an embedded member whose peers are down starts and logs under its name, bu
   const lines: LogLine[] = [];
   const peers = await peersOf(['a', 'b', 'c']);
   const log = (line: LogLine): void => void lines.push(line);
-  const store = await startStore({ name: 'b', directory: scratch(t), peers, log });
+  const store = await startStore({ name: 'b', directory: tempDirectory(t), peers, log });
   await store.stop();
   await assert.rejects(store.ready, { code: 'STOPPED', message: /the member has stopped/ });
   assert.ok(lines.some(({ member, msg }) => member === 'b' && /serving client/.test(msg)));
@@ -159,7 +159,7 @@ test('aborting the signal cancels a startStore that is waiting for its cluster',
   const controller = new AbortController();
   const starting = startStore({
     name: 'a',
-    directory: scratch(t),
+    directory: tempDirectory(t),
     peers: await peersOf(['a', 'b']),
     flags: ['--initial-cluster-state', 'existing'],
     signal: controller.signal,
@@ -180,7 +180,7 @@ test('startStore names the port in its error if the port is in use', async () =>
 });
 
 test('an invalid startStore option throws a TypeError that shows the usage', async (t) => {
-  const member = { name: 'a', directory: scratch(t) };
+  const member = { name: 'a', directory: tempDirectory(t) };
   const files = { certFile: 'c', keyFile: 'k', caFile: 'a' };
   for (const [options, message] of [
     ['/var/lib/data', /needs options/],
@@ -197,8 +197,8 @@ test('an invalid startStore option throws a TypeError that shows the usage', asy
     [{ ...member, peers: 'a=h' }, /^the option peers expects URLs such as/],
     [{ ...member, peers: 'a=h:1,b=h:1' }, /a and b have the same address/],
     [{ ...member, peers: 'a=http://h:1', tls: files }, /must begin with https/],
-    [{ tls: { cert: own.cert } }, /its options are certFile, keyFile, caFile/],
-    [{ tls: { ...files, keyFile: own.key } }, /needs the paths of three files/],
+    [{ tls: { cert: trusted.cert } }, /its options are certFile, keyFile, caFile/],
+    [{ tls: { ...files, keyFile: trusted.key } }, /needs the paths of three files/],
     [{ listen: 'https://127.0.0.1:0' }, /needs the option tls/],
     [{ signal: new AbortController() }, /such as controller.signal/],
     [{ rootPassword: '' }, /must not be empty/],
@@ -225,10 +225,10 @@ test('a log callback that throws or rejects causes one warning, and does not cra
 });
 
 test("an embedded member's certificate need not cover the default client address", async (t) => {
-  const directory = scratch(t);
+  const directory = tempDirectory(t);
   const [certFile, keyFile] = [join(directory, 'cert.pem'), join(directory, 'key.pem')];
-  writeFileSync(certFile, own.cert);
-  writeFileSync(keyFile, own.key);
+  writeFileSync(certFile, trusted.cert);
+  writeFileSync(keyFile, trusted.key);
   const isWarned = async (listen?: string): Promise<boolean> => {
     const lines: LogLine[] = [];
     const tls = { certFile, keyFile, caFile: certFile };
@@ -252,7 +252,7 @@ test("an embedded store's client works with fake timers", async (t) => {
 });
 
 test('startStore rejects peers for a directory that was created without peers', async (t) => {
-  const options = { ...longTimeout, name: 'a', directory: scratch(t) };
+  const options = { ...longTimeout, name: 'a', directory: tempDirectory(t) };
   const alone = await startStore(options);
   while (!isStandaloneDirectory(options.directory)) await alone.client.get('k');
   await alone.stop();
@@ -269,13 +269,13 @@ test('startStore warns if a safety-relevant option is present but has no value',
   const unset = Object.fromEntries([...risky, 'listen', 'auth'].map((name) => [name, undefined]));
   const logged: string[] = [];
   await (await startStore({ ...unset, log: ({ msg }) => logged.push(msg) })).stop();
-  await (await startStore({ name: 'a', directory: scratch(t), log() {} })).stop();
-  const named = (texts: readonly unknown[]): string[] =>
+  await (await startStore({ name: 'a', directory: tempDirectory(t), log() {} })).stop();
+  const optionNamesIn = (texts: readonly unknown[]): string[] =>
     texts.flatMap(
       (text) => /^the option (\w+) of startStore is undefined/.exec(`${text}`)?.[1] ?? [],
     );
-  assert.deepEqual(named(mock.calls.map(({ arguments: [text] }) => text)), risky);
-  assert.deepEqual(named(logged), risky);
+  assert.deepEqual(optionNamesIn(mock.calls.map(({ arguments: [text] }) => text)), risky);
+  assert.deepEqual(optionNamesIn(logged), risky);
 });
 
 test('startStore explains the fix if a bundler has inlined the package', async (t) => {
@@ -286,7 +286,7 @@ test('startStore explains the fix if a bundler has inlined the package', async (
     ['cjs', 'a.cjs'],
     ['esm', 'a.mjs'],
   ] as const) {
-    const outfile = join(scratch(t), file);
+    const outfile = join(tempDirectory(t), file);
     const stdin = { contents, resolveDir: tmpdir() };
     await build({ stdin, outfile, format, bundle: true, platform: 'node', logLevel: 'silent' });
     const { stdout } = await run(process.execPath, [outfile]);
@@ -301,7 +301,7 @@ test('an embedded store stops even without a quorum, and with a client that neve
   const store = await startStore({
     ...longTimeout,
     name: 'a',
-    directory: scratch(t),
+    directory: tempDirectory(t),
     peers,
     flags,
   });
@@ -318,7 +318,7 @@ test('an embedded store stops even without a quorum, and with a client that neve
 
 test("a directory's name does not affect the code of a startup error, and appears unchanged in its message", async (t) => {
   for (const name of ['a --name b', 'x is damaged: y', 'run "etcdctl defrag"', 'ENOSPC: full']) {
-    const directory = join(scratch(t), name);
+    const directory = join(tempDirectory(t), name);
     await using _holder = await startStore({ ...longTimeout, directory });
     const failing = async (options: StoreOptions<string>): Promise<unknown[]> => {
       const { code, message } = await startStore({ ...longTimeout, ...options }).catch(

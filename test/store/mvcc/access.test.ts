@@ -44,12 +44,16 @@ test('a user may read a key range that is covered by the union of several permis
     for (const permission of granted) {
       access.grantPermission('worker', { ...permission, permType: permissionTypes.read });
     }
-    const asked = range();
+    const requested = range();
     const expected = keys
-      .filter((key) => covers(asked, key))
+      .filter((key) => covers(requested, key))
       .every((key) => granted.some((permission) => covers(permission, key)));
-    assert.equal(access.mayRead('ann', asked), expected, JSON.stringify({ granted, asked }));
-    assert.equal(access.mayWrite('ann', asked), false);
+    assert.equal(
+      access.mayRead('ann', requested),
+      expected,
+      JSON.stringify({ granted, asked: requested }),
+    );
+    assert.equal(access.mayWrite('ann', requested), false);
   }
 });
 
@@ -69,14 +73,14 @@ test('root can neither be deleted nor lose its role while authentication is enab
 
 test('removing a permission, role or user revokes exactly the access that it granted', () => {
   const keys = { key: 'a', rangeEnd: 'c' };
-  const ends: readonly ((access: AccessControl) => void)[] = [
+  const revocations: readonly ((access: AccessControl) => void)[] = [
     (access) => access.revokePermission('worker', keys),
     (access) => access.grantPermission('worker', { ...keys, permType: permissionTypes.read }),
     (access) => access.revokeRole('ann', 'worker'),
     (access) => access.deleteRole('worker'),
     (access) => access.deleteUser('ann'),
   ];
-  for (const end of ends) {
+  for (const revoke of revocations) {
     const access = withUser();
     access.addRole('helper');
     access.grantRole('ann', 'helper');
@@ -90,7 +94,7 @@ test('removing a permission, role or user revokes exactly the access that it gra
       access.grantPermission(role, { key: 'a', rangeEnd, permType: permissionTypes.readWrite });
     assert.equal(access.mayWrite('ann', keys), true);
     const { revision } = access;
-    end(access);
+    revoke(access);
     assert.ok(access.revision > revision);
     assert.equal(access.mayWrite('ann', keys), false);
     assert.equal(access.mayWrite('bob', { key: 'a', rangeEnd: 'b' }), true);
@@ -103,7 +107,7 @@ test('an invalid user or role change is rejected with its reason, and changes no
   access.grantPermission('worker', permission);
   access.addRole('idle');
   const before = access.save();
-  const wrong: readonly (readonly [change: () => void, refusal: string])[] = [
+  const invalidChanges: readonly (readonly [change: () => void, refusal: string])[] = [
     [() => access.addUser('', 'hash'), 'userEmpty'],
     [() => access.addUser('ann', 'hash'), 'userExists'],
     [() => access.deleteUser('bob'), 'userNotFound'],
@@ -119,7 +123,7 @@ test('an invalid user or role change is rejected with its reason, and changes no
     [() => access.grantPermission('worker', { ...permission, key: 'c' }), 'invalidAuthManagement'],
     [() => access.revokePermission('worker', { ...permission, key: 'b' }), 'permissionNotGranted'],
   ];
-  for (const [change, reason] of wrong) assert.throws(change, refusal(reason));
+  for (const [change, reason] of invalidChanges) assert.throws(change, refusal(reason));
   assert.deepEqual(access.save(), before);
 });
 
@@ -140,7 +144,7 @@ test('revoking a lease or attaching a key to it requires write permission on all
   });
   const leases = new Leases();
   leases.grant(1n, 60);
-  const rights = new Authorizer(access, leases, { user: 'ann', since: null });
+  const authorizer = new Authorizer(access, leases, { user: 'ann', since: null });
   const put = {
     key: 'own',
     value: '',
@@ -150,10 +154,10 @@ test('revoking a lease or attaching a key to it requires write permission on all
     ignoreLease: false,
   };
   leases.move('own', 0n, 1n);
-  rights.put(put);
-  rights.writeLease(1n);
+  authorizer.put(put);
+  authorizer.writeLease(1n);
   leases.move('other', 0n, 1n);
-  assert.throws(() => rights.put(put), refusal('permissionDenied'));
-  assert.throws(() => rights.writeLease(1n), refusal('permissionDenied'));
-  assert.throws(() => rights.readLease(1n), refusal('permissionDenied'));
+  assert.throws(() => authorizer.put(put), refusal('permissionDenied'));
+  assert.throws(() => authorizer.writeLease(1n), refusal('permissionDenied'));
+  assert.throws(() => authorizer.readLease(1n), refusal('permissionDenied'));
 });

@@ -26,7 +26,7 @@ import { countIn, putOf, rangeIn, rangeOf } from './requests.ts';
 const keys = ['\0', 'a', 'a\0', 'a\0\0', 'a\0\xff', 'aa', 'b', 'b\xff', 'c', 'd', '\xff'];
 
 /** All entries of a range, read in parts. */
-function paged(view: View<unknown>, range: KeyRange, limit: number): unknown[] {
+function readInPages(view: View<unknown>, range: KeyRange, limit: number): unknown[] {
   const all: unknown[] = [];
   for (let rest: KeyRange | null = range; rest !== null; ) {
     const found = view.read(rest, limit, false, defaultThresholds.stepBytes) as Entries<unknown>;
@@ -43,37 +43,50 @@ const valuesOf = (entries: readonly unknown[]): unknown[] =>
     'replaced' in value ? [value.key, value.replaced, value.isDeletion, value.hidden] : value,
   );
 
-function drawRange(draw: (below: number) => number): KeyRange {
-  const from = draw(keys.length);
-  return { from: keys[from] as string, to: keys[from + 1 + draw(keys.length)] ?? null };
+function randomRange(randomBelow: (below: number) => number): KeyRange {
+  const from = randomBelow(keys.length);
+  return { from: keys[from] as string, to: keys[from + 1 + randomBelow(keys.length)] ?? null };
 }
 
 /** Builds two keyspaces with the same random history. The final deletions are deferred only in the first keyspace. */
-function drawPair(draw: (below: number) => number): [Keyspace, Keyspace] {
-  const [keyspace, direct] = [keyspaceInMemory(), keyspaceInMemory()];
-  const rest = drawRange(draw);
-  for (const key of [rest.from, ...Array.from({ length: 25 }, () => keys[draw(keys.length)])]) {
-    const put = putOf(key as string, 'v'.repeat(draw(2000)));
-    for (const each of [keyspace, direct]) {
+function randomKeyspacePair(randomBelow: (below: number) => number): [Keyspace, Keyspace] {
+  const [keyspace, immediate] = [keyspaceInMemory(), keyspaceInMemory()];
+  const rest = randomRange(randomBelow);
+  for (const key of [
+    rest.from,
+    ...Array.from({ length: 25 }, () => keys[randomBelow(keys.length)]),
+  ]) {
+    const put = putOf(key as string, 'v'.repeat(randomBelow(2000)));
+    for (const each of [keyspace, immediate]) {
       each.usesNewFormat = true;
       runSync(each.put(put));
     }
   }
-  for (const range of [rest, drawRange(draw), drawRange(draw), drawRange(draw)]) {
-    if (keyspace.deferred.overlaps(range) || countIn(direct, 'live', range) === 0) continue;
-    runSync(direct.delete({ key: range.from, rangeEnd: range.to ?? '\0', prevKv: false }));
-    keyspace.restore(direct.revision, 0);
-    keyspace.deferred.add({ revision: direct.revision, position: 0 }, range);
+  for (const range of [
+    rest,
+    randomRange(randomBelow),
+    randomRange(randomBelow),
+    randomRange(randomBelow),
+  ]) {
+    if (keyspace.deferred.overlaps(range) || countIn(immediate, 'live', range) === 0) continue;
+    runSync(immediate.delete({ key: range.from, rangeEnd: range.to ?? '\0', prevKv: false }));
+    keyspace.restore(immediate.revision, 0);
+    keyspace.deferred.add({ revision: immediate.revision, position: 0 }, range);
   }
-  return [keyspace, direct];
+  return [keyspace, immediate];
 }
 
 /** Applies the same few random puts and deletions to both keyspaces. */
-function writeSome(draw: (below: number) => number, keyspace: Keyspace, direct: Keyspace): void {
-  for (let left = draw(4); left > 0; left--) {
-    const key = keys[draw(keys.length)] as string;
-    const put = draw(4) > 0 ? putOf(key, 'w'.repeat(draw(2000)), { prevKv: true }) : null;
-    const [found, expected] = [keyspace, direct].map((each) =>
+function writeSome(
+  randomBelow: (below: number) => number,
+  keyspace: Keyspace,
+  immediate: Keyspace,
+): void {
+  for (let remaining = randomBelow(4); remaining > 0; remaining--) {
+    const key = keys[randomBelow(keys.length)] as string;
+    const put =
+      randomBelow(4) > 0 ? putOf(key, 'w'.repeat(randomBelow(2000)), { prevKv: true }) : null;
+    const [found, expected] = [keyspace, immediate].map((each) =>
       put ? runSync(each.put(put)) : runSync(each.delete({ key, rangeEnd: '', prevKv: true })),
     );
     assert.deepEqual(found, expected);
@@ -83,23 +96,23 @@ function writeSome(draw: (below: number) => number, keyspace: Keyspace, direct: 
 test('compacting during a deferred deletion gives the same state as compacting after an immediate one', () => {
   for (let seed = 1; seed <= 60; seed++) {
     const random = createRandom(seed);
-    const draw = (below: number): number => nextInteger(random, 0, below);
-    const [keyspace, direct] = drawPair(draw);
+    const randomBelow = (below: number): number => nextInteger(random, 0, below);
+    const [keyspace, immediate] = randomKeyspacePair(randomBelow);
     runSync(keyspace.deferred.execute(1));
-    writeSome(draw, keyspace, direct);
-    const revision = direct.revision - draw(4);
-    for (const each of [keyspace, direct]) each.compact(revision);
+    writeSome(randomBelow, keyspace, immediate);
+    const revision = immediate.revision - randomBelow(4);
+    for (const each of [keyspace, immediate]) each.compact(revision);
     const all = rangeOf('\0', '\0', { revision });
-    while (runSync(keyspace.collect(1 + draw(3)))) {
-      if (draw(3) === 0) writeSome(draw, keyspace, direct);
+    while (runSync(keyspace.collect(1 + randomBelow(3)))) {
+      if (randomBelow(3) === 0) writeSome(randomBelow, keyspace, immediate);
       assert.deepEqual(
         runSync(readRange(keyspace.view(), all)),
-        rangeIn(direct, all),
+        rangeIn(immediate, all),
         `seed ${seed}`,
       );
     }
-    while (runSync(direct.collect()));
-    const [found, expected] = [keyspace, direct].map(({ bytes, versions }) => {
+    while (runSync(immediate.collect()));
+    const [found, expected] = [keyspace, immediate].map(({ bytes, versions }) => {
       const { live, old, values, changes } = versions.view();
       const maps = [live, old, values].map((map) => map.read(everything, 1000));
       return [bytes, maps, valuesOf(changes.read(everything, 1000) as Entries<unknown>)];
@@ -109,9 +122,9 @@ test('compacting during a deferred deletion gives the same state as compacting a
 });
 
 test('garbage collection continues when a command completes the deferred deletion concurrently', () => {
-  const [keyspace, direct] = drawPair(() => 0);
-  for (const each of [keyspace, direct]) each.compact(each.revision);
-  while (runSync(direct.collect()));
+  const [keyspace, immediate] = randomKeyspacePair(() => 0);
+  for (const each of [keyspace, immediate]) each.compact(each.revision);
+  while (runSync(immediate.collect()));
   const finish = (): void => {
     while (runSync(keyspace.deferred.execute()));
   };
@@ -121,31 +134,31 @@ test('garbage collection continues when a command completes the deferred deletio
   for (finish(); !step.done; ) step = steps.next(step.value);
   assert.equal(step.value, true);
   while (runSync(keyspace.collect()));
-  assert.equal(keyspace.bytes, direct.bytes);
+  assert.equal(keyspace.bytes, immediate.bytes);
 });
 
 test('concurrent steps of a deferred deletion remove each key once, and keep a key that was put again', () => {
-  const [keyspace, direct] = drawPair(() => 0);
+  const [keyspace, immediate] = randomKeyspacePair(() => 0);
   const waiting = keyspace.deferred.execute();
   const { value } = waiting.next();
-  for (const each of [keyspace, direct]) runSync(each.put(putOf('\0', 'again')));
+  for (const each of [keyspace, immediate]) runSync(each.put(putOf('\0', 'again')));
   assert.equal(waiting.next(value).done, true);
-  assert.deepEqual(rangeIn(keyspace, rangeOf('\0')), rangeIn(direct, rangeOf('\0')));
-  assert.equal(keyspace.bytes, direct.bytes);
+  assert.deepEqual(rangeIn(keyspace, rangeOf('\0')), rangeIn(immediate, rangeOf('\0')));
+  assert.equal(keyspace.bytes, immediate.bytes);
 });
 
 test('if a deferred deletion step fails to write, a concurrent step removes its keys', (t) => {
-  const [keyspace, direct] = drawPair(() => 0);
+  const [keyspace, immediate] = randomKeyspacePair(() => 0);
   const waiting = keyspace.deferred.prepareForPut('\0');
   const { value } = waiting.next();
   t.mock.method(keyspace.versions.live, 'delete', () => assert.fail('ENOSPC'), { times: 1 });
   assert.throws(() => runSync(keyspace.deferred.execute()), /ENOSPC/);
   waiting.next(value);
-  assert.deepEqual(rangeIn(keyspace, rangeOf('\0')), rangeIn(direct, rangeOf('\0')));
+  assert.deepEqual(rangeIn(keyspace, rangeOf('\0')), rangeIn(immediate, rangeOf('\0')));
 });
 
 test('a deferred deletion stops once a snapshot has replaced the keyspace', () => {
-  const [keyspace] = drawPair(() => 0);
+  const [keyspace] = randomKeyspacePair(() => 0);
   const before = keyspace.deferred.remaining[0]?.rest;
   Object.assign(keyspace.versions, { hasEnded: true });
   assert.equal(runSync(keyspace.deferred.execute()), false);
@@ -153,7 +166,7 @@ test('a deferred deletion stops once a snapshot has replaced the keyspace', () =
 });
 
 test('a deferred deletion releases its storage view if it is aborted between two steps', async (t) => {
-  const [keyspace] = drawPair(() => 0);
+  const [keyspace] = randomKeyspacePair(() => 0);
   const release = t.mock.fn();
   const view = { ...keyspace.versions.view(), release };
   t.mock.method(keyspace.versions, 'view', () => view);
@@ -163,7 +176,7 @@ test('a deferred deletion releases its storage view if it is aborted between two
 });
 
 test('compacted versions are garbage-collected while a later deferred deletion is running', () => {
-  const [keyspace] = drawPair(() => 0);
+  const [keyspace] = randomKeyspacePair(() => 0);
   keyspace.compact(keyspace.revision - 1);
   keyspace.deferred.add({ revision: keyspace.revision, position: 0 }, oneKey('z'));
   runSync(keyspace.collect());
@@ -187,7 +200,7 @@ test("keys put into a deferred deletion's range are not reported as deleted, and
     assert.equal(names.join(''), isReverse ? 'zya' : 'ayz');
   }
   const { live } = keyspace.view();
-  assert.equal(paged(live, everything, 1000).length, countIn(keyspace, 'live') - 3);
+  assert.equal(readInPages(live, everything, 1000).length, countIn(keyspace, 'live') - 3);
   disk.availableBytesFor = () => 0;
   runSync(keyspace.put(putOf('b')));
   assert.deepEqual([deferred.isOverrun, deferred.remaining.length], [false, 2]);
@@ -213,32 +226,32 @@ test("many puts into a deferred deletion's range make it start without a compact
 test('at every stage of a deferred deletion, reads return the same results as after an immediate deletion', () => {
   for (let seed = 1; seed <= 100; seed++) {
     const random = createRandom(seed);
-    const draw = (below: number): number => nextInteger(random, 0, below);
-    const [keyspace, direct] = drawPair(draw);
-    const { revision } = direct;
+    const randomBelow = (below: number): number => nextInteger(random, 0, below);
+    const [keyspace, immediate] = randomKeyspacePair(randomBelow);
+    const { revision } = immediate;
     const states = [];
     do {
-      writeSome(draw, keyspace, direct);
-      states.push([keyspace.view(), direct.view()] as const);
-    } while (runSync(keyspace.deferred.execute(1 + draw(3))));
+      writeSome(randomBelow, keyspace, immediate);
+      states.push([keyspace.view(), immediate.view()] as const);
+    } while (runSync(keyspace.deferred.execute(1 + randomBelow(3))));
     assert.ok(keyspace.deferred.isEmpty);
-    assert.equal(keyspace.bytes, direct.bytes);
+    assert.equal(keyspace.bytes, immediate.bytes);
     for (const [state, expected] of states) {
       assert.deepEqual(runSync(readHistory(state, 1)), runSync(readHistory(expected, 1)));
       const ranges = {
-        live: drawRange(draw),
-        old: oldRange(drawRange(draw)),
-        changes: { from: sortable(revision - draw(3)), to: null },
+        live: randomRange(randomBelow),
+        old: oldRange(randomRange(randomBelow)),
+        changes: { from: sortable(revision - randomBelow(3)), to: null },
       };
       for (const name of ['live', 'old', 'changes'] as const) {
         for (const range of [ranges[name], everything]) {
-          const limit = 1 + draw(4);
-          const [found, wanted] = [state[name], expected[name]].map((view) => [
-            valuesOf(paged(view, range, limit)),
+          const limit = 1 + randomBelow(4);
+          const [found, reference] = [state[name], expected[name]].map((view) => [
+            valuesOf(readInPages(view, range, limit)),
             valuesOf(view.read(range, limit, true) as Entries<unknown>),
             view.count(range),
           ]);
-          assert.deepEqual(found, wanted, `${name}, ${seed}`);
+          assert.deepEqual(found, reference, `${name}, ${seed}`);
         }
       }
     }

@@ -30,11 +30,11 @@ function allEvents(keyspace: Keyspace, from: number): KeyEvent[] {
 test('applying the events of a revision to the previous state gives the next state', () => {
   for (let seed = 1; seed <= 30; seed++) {
     const random = createRandom(seed);
-    const keyAt = (): string => `k${nextInteger(random, 0, 5)}`;
+    const randomKey = (): string => `k${nextInteger(random, 0, 5)}`;
     const keyspace = keyspaceInMemory();
     const states = [new Map<string, string>(), new Map<string, string>()];
     for (let revision = 2; revision <= 60; revision = keyspace.revision + 1) {
-      const [key, rangeEnd] = [keyAt(), nextInteger(random, 0, 2) === 0 ? '' : 'k9'];
+      const [key, rangeEnd] = [randomKey(), nextInteger(random, 0, 2) === 0 ? '' : 'k9'];
       if (nextInteger(random, 0, 3) === 0)
         runSync(keyspace.delete({ key, rangeEnd, prevKv: false }));
       else {
@@ -83,12 +83,12 @@ test('a transaction that puts and deletes a key produces both events', () => {
     operationOf({ requestDeleteRange: { key: 'a', rangeEnd: '\0', prevKv: false } }),
   ];
   runSync(keyspace.transact(txnOf({ success })));
-  const told = allEvents(keyspace, 3).map(({ isDeletion, kv, prevKv }) => [
+  const events = allEvents(keyspace, 3).map(({ isDeletion, kv, prevKv }) => [
     isDeletion ? 'DELETE' : 'PUT',
     kv.value,
     prevKv?.value,
   ]);
-  assert.deepEqual(told, [
+  assert.deepEqual(events, [
     ['PUT', 'hidden', 'before'],
     ['DELETE', '', 'before'],
   ]);
@@ -125,8 +125,11 @@ test('ending a lease deletes its keys in one revision, and an expiry command fro
   const { revision } = keyspace;
   runSync(keyspace.expire(5, [7n, 8n]));
   assert.equal(keyspace.revision, revision + 1);
-  const told = allEvents(keyspace, revision + 1).map(({ isDeletion, kv }) => [isDeletion, kv.key]);
-  assert.deepEqual(told, [
+  const events = allEvents(keyspace, revision + 1).map(({ isDeletion, kv }) => [
+    isDeletion,
+    kv.key,
+  ]);
+  assert.deepEqual(events, [
     [true, 'a'],
     [true, 'b'],
   ]);

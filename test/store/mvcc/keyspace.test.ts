@@ -28,8 +28,8 @@ test('a read at an earlier revision does not scan all versions', () => {
     runSync(keyspace.put(putOf(`k${100 + (at % keys)}`, `${at}`)));
   const state = keyspace.view();
   let entries = 0;
-  const read: typeof state.old.read = (...asked) => {
-    const found = state.old.read(...asked) as Entries<Version>;
+  const read: typeof state.old.read = (...args) => {
+    const found = state.old.read(...args) as Entries<Version>;
     entries += found.length;
     return found;
   };
@@ -67,8 +67,8 @@ test('transactions that repeatedly delete and recreate a key leak no space', () 
   const { bytes } = keyspace;
   const remove = { requestDeleteRange: { key: 'a', rangeEnd: '\0', prevKv: false } };
   const put = { requestPut: putOf('b') };
-  const within = { requestTxn: txnOf({ success: [operationOf(put)] }) };
-  for (const success of [[remove, put], [remove, within], [remove, put, remove], [put]]) {
+  const nested = { requestTxn: txnOf({ success: [operationOf(put)] }) };
+  for (const success of [[remove, put], [remove, nested], [remove, put, remove], [put]]) {
     runSync(keyspace.transact(txnOf({ success: success.map(operationOf) })));
   }
   keyspace.compact(keyspace.revision);
@@ -133,10 +133,10 @@ test('a compaction during a long deletion subtracts each version from the databa
     return keyspace.bytes;
   };
   const expected = await run(() => {});
-  const collectMuch = (keyspace: Keyspace): void => {
+  const collectRepeatedly = (keyspace: Keyspace): void => {
     for (let times = 0; times < 20; times++) runSync(keyspace.collect());
   };
-  assert.equal(await run(collectMuch), expected);
+  assert.equal(await run(collectRepeatedly), expected);
 });
 
 test('a keyspace view stays consistent when writes are applied in the middle of a long read', async () => {
@@ -183,12 +183,12 @@ test('a txn is rejected if a branch writes a key twice, or if it has too many op
   const put = (key: string) => operationOf({ requestPut: putOf(key) });
   const remove = (key: string, rangeEnd: string) =>
     operationOf({ requestDeleteRange: { key, rangeEnd, prevKv: false } });
-  const within = (requestTxn: TxnRequest) => operationOf({ requestTxn });
-  const either = within(txnOf({ success: [put('a')], failure: [put('a')] }));
+  const nested = (requestTxn: TxnRequest) => operationOf({ requestTxn });
+  const either = nested(txnOf({ success: [put('a')], failure: [put('a')] }));
   const removing = [remove('a', 'c')];
   for (const branch of ['success', 'failure'] as const) {
-    const check = (operations: TxnRequest['success'], most = 10): void =>
-      checkTxn(txnOf({ [branch]: operations }), most);
+    const check = (operations: TxnRequest['success'], maxOperations = 10): void =>
+      checkTxn(txnOf({ [branch]: operations }), maxOperations);
     for (const operations of [
       [put('a'), put('a')],
       [remove('a', 'c'), put('a')],
@@ -196,9 +196,9 @@ test('a txn is rejected if a branch writes a key twice, or if it has too many op
       [put('a'), remove('a', '')],
       [either, put('a')],
       [either, either],
-      [within(txnOf({ failure: [put('a')] })), put('a')],
-      [within(txnOf({ success: removing })), put('b')],
-      [within(txnOf({ failure: removing })), put('b')],
+      [nested(txnOf({ failure: [put('a')] })), put('a')],
+      [nested(txnOf({ success: removing })), put('b')],
+      [nested(txnOf({ failure: removing })), put('b')],
     ]) {
       assert.throws(() => check(operations), refused('duplicateKey'));
     }

@@ -6,23 +6,23 @@ import { createRandom, nextInteger, type Random } from '../../../src/raft/index.
 import { MemoryMap } from '../../../src/store/mvcc/memory-map.ts';
 import type { KeyRange, View } from '../../../src/store/mvcc/ordered-map.ts';
 
-const someKey = (random: Random, max: number): string => {
+const randomKey = (random: Random, max: number): string => {
   const number = nextInteger(random, 0, max);
   return String.fromCharCode(number >>> 8, number & 255).slice(nextInteger(random, 0, 2));
 };
 
-function someRange(random: Random, max: number): KeyRange {
-  const to = nextInteger(random, 0, 5) === 0 ? null : someKey(random, max);
-  return { from: someKey(random, max), to };
+function randomRange(random: Random, max: number): KeyRange {
+  const to = nextInteger(random, 0, 5) === 0 ? null : randomKey(random, max);
+  return { from: randomKey(random, max), to };
 }
 
-function plainRead(map: ReadonlyMap<string, number>, { from, to }: KeyRange) {
+function readModel(map: ReadonlyMap<string, number>, { from, to }: KeyRange) {
   const keys = [...map.keys()].filter((key) => key >= from && (to === null || key < to)).sort();
   return keys.map((key) => [key, map.get(key)]);
 }
 
-function assertSame(view: View<number>, plain: ReadonlyMap<string, number>, range: KeyRange): void {
-  const all = plainRead(plain, range);
+function assertSame(view: View<number>, model: ReadonlyMap<string, number>, range: KeyRange): void {
+  const all = readModel(model, range);
   assert.deepEqual(view.read(range, 1e9), all);
   assert.deepEqual(view.read(range, 3), all.slice(0, 3));
   assert.deepEqual(view.read(range, 3, true), all.slice(-3).reverse());
@@ -33,26 +33,26 @@ test('MemoryMap behaves like a plain map, and its views are unaffected by later 
   for (const max of [20, 5000]) {
     const random = createRandom(max);
     const map = new MemoryMap<number>();
-    const plain = new Map<string, number>();
-    const views: { view: View<number>; plainThen: Map<string, number> }[] = [];
+    const model = new Map<string, number>();
+    const views: { view: View<number>; modelCopy: Map<string, number> }[] = [];
     for (let step = 0; step < 20_000; step++) {
-      const key = someKey(random, max);
+      const key = randomKey(random, max);
       // The map grows, shrinks to nothing, and grows again.
       const isDeletion = nextInteger(random, 0, 10) < (step % 10_000 < 6000 ? 3 : 9);
       const value = isDeletion ? undefined : step;
-      for (const each of [map, plain]) {
+      for (const each of [map, model]) {
         if (value === undefined) each.delete(key);
         else each.set(key, value);
       }
       assert.equal(map.get(key), value);
-      if (step % 997 === 0) views.push({ view: map.view(), plainThen: new Map(plain) });
-      if (step % 199 === 0) assertSame(map, plain, someRange(random, max));
+      if (step % 997 === 0) views.push({ view: map.view(), modelCopy: new Map(model) });
+      if (step % 199 === 0) assertSame(map, model, randomRange(random, max));
     }
-    assertSame(map, plain, { from: '', to: null });
-    for (const { view, plainThen } of views) {
-      assertSame(view, plainThen, { from: '', to: null });
-      assertSame(view, plainThen, someRange(random, max));
-      for (const [key, value] of plainThen) assert.equal(view.get(key), value);
+    assertSame(map, model, { from: '', to: null });
+    for (const { view, modelCopy } of views) {
+      assertSame(view, modelCopy, { from: '', to: null });
+      assertSame(view, modelCopy, randomRange(random, max));
+      for (const [key, value] of modelCopy) assert.equal(view.get(key), value);
     }
   }
 });

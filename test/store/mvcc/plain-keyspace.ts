@@ -3,26 +3,26 @@
 import type { KeyValue } from '../../../src/store/mvcc/requests.ts';
 import type { TextPut } from './requests.ts';
 
-export type PlainState = ReadonlyMap<string, KeyValue>;
+export type ModelState = ReadonlyMap<string, KeyValue>;
 
 /** A put, or a deletion of one key. */
-export type PlainChange = TextPut | { readonly key: string; readonly value?: never };
+export type ModelChange = TextPut | { readonly key: string; readonly value?: never };
 
-export class PlainKeyspace {
+export class ModelKeyspace {
   /** The state at each revision. */
-  readonly states: PlainState[] = [new Map(), new Map()];
+  readonly states: ModelState[] = [new Map(), new Map()];
 
   get revision(): number {
     return this.states.length - 1;
   }
 
   /** Commits these changes as one revision. Without changes, no revision is created. */
-  commit(changes: readonly PlainChange[]): void {
+  commit(changes: readonly ModelChange[]): void {
     if (changes.length > 0) this.states.push(this.after(changes));
   }
 
   /** Returns the state that would result from applying these changes to the latest revision. */
-  after(changes: readonly PlainChange[]): PlainState {
+  after(changes: readonly ModelChange[]): ModelState {
     const state = new Map(this.states.at(-1));
     const modRevision = this.states.length;
     for (const change of changes) {
@@ -49,7 +49,7 @@ export class PlainKeyspace {
   }
 }
 
-export function pairsIn(state: PlainState, from: string, to: string | null): KeyValue[] {
+export function pairsIn(state: ModelState, from: string, to: string | null): KeyValue[] {
   const found = [...state.values()].filter(({ key }) => key >= from && (to === null || key < to));
   return found.sort((a, b) => (a.key < b.key ? -1 : 1));
 }

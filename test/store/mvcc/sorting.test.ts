@@ -16,8 +16,8 @@ test('sortSteps matches Array.sort, and is stable', () => {
     const items = Array.from({ length }, (_, at) => ({ at, size: nextInteger(random, 0, 100) }));
     const compare = (one: { size: number }, other: { size: number }) => other.size - one.size;
     assert.deepEqual(runSync(sortSteps(items, 2000, compare)), items.toSorted(compare));
-    const texts = items.map(({ at, size }) => `${size}/${at}`);
-    assert.deepEqual(runSync(sortSteps(texts, 2000)), texts.toSorted());
+    const strings = items.map(({ at, size }) => `${size}/${at}`);
+    assert.deepEqual(runSync(sortSteps(strings, 2000)), strings.toSorted());
   }
 });
 
@@ -25,7 +25,7 @@ test('sorting a large key range periodically yields to other work', () => {
   const keyspace = keyspaceInMemory();
   const keys = Array.from({ length: 10_000 }, (_, at) => String(at).padStart(4, '0'));
   for (const key of keys) runSync(keyspace.put(putOf(key, 'v')));
-  const stepsOf = (sortTarget: number): number => {
+  const countSteps = (sortTarget: number): number => {
     const request = rangeOf('0', ':', { sortOrder: 2, sortTarget });
     const steps = readRange(keyspace.view(), request);
     let step = steps.next();
@@ -35,6 +35,6 @@ test('sorting a large key range periodically yields to other work', () => {
     assert.deepEqual(found, sortTarget === sortTargets.version ? keys : keys.toReversed());
     return count;
   };
-  assert.ok(stepsOf(sortTargets.mod) > stepsOf(sortTargets.key));
-  assert.ok(stepsOf(sortTargets.version) > stepsOf(sortTargets.key));
+  assert.ok(countSteps(sortTargets.mod) > countSteps(sortTargets.key));
+  assert.ok(countSteps(sortTargets.version) > countSteps(sortTargets.key));
 });

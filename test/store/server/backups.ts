@@ -99,7 +99,7 @@ export class StoreClient {
 }
 
 /** Writes keys with versions, a deletion, a lease and a compaction. */
-export async function writtenTo(client: StoreClient): Promise<void> {
+export async function writeSampleData(client: StoreClient): Promise<void> {
   await client.call('Lease/LeaseGrant', leaseGrantRequest.encode({ ID: 77n, TTL: 1000 }));
   for (let at = 0; at < 20; at++) await client.put(`key ${at % 7}`, `${at}`);
   await client.put('leased', 'yes', { lease: 77n });

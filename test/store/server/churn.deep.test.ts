@@ -30,16 +30,16 @@ import { leaseGrantRequest, leaseRequest } from '../../../src/store/api/lease.ts
 import { watchCreateRequest, watchRequest } from '../../../src/store/api/watch.ts';
 import { AccessControl } from '../../../src/store/mvcc/access.ts';
 import { newSecret, Tokens } from '../../../src/store/server/auth/tokens.ts';
-import { collectAll } from '../../support/retained.ts';
+import { collectGarbage } from '../../support/retained.ts';
 import { deepTest } from '../../support/tiers.ts';
 import { Members } from './members.ts';
 
 const count = Number(process.env['CHURN'] ?? 100_000);
 const memberCount = Number(process.env['CHURN_MEMBERS'] ?? 1);
 const rounds = 10;
-const atOnce = 200;
+const concurrency = 200;
 const TTL = 1_000_000;
-const long = { timeoutMs: 1000 * TTL };
+const longTimeout = { timeoutMs: 1000 * TTL };
 
 /** The tolerance for heap growth, in bytes. The in-memory Raft log and JIT-compiled code vary by this much. */
 const noiseBytes = 4_000_000;
@@ -47,10 +47,10 @@ const noiseBytes = 4_000_000;
 /** The memory that a member retains after garbage collection, in bytes. */
 type Retained = readonly [heap: number, buffers: number];
 
-class Churning {
+class ChurnClient {
   readonly port: number;
   readonly #client: GrpcClient;
-  #visits = 0;
+  #openedStreams = 0;
   #pause: Promise<void> = Promise.resolve();
 
   constructor(port: number, client: GrpcClient) {
@@ -59,16 +59,16 @@ class Churning {
   }
 
   call(method: string, request: Uint8Array): Promise<Buffer> {
-    return this.#client.unary(`/${method}`, request, long);
+    return this.#client.unary(`/${method}`, request, longTimeout);
   }
 
   /** Opens a stream, and cancels it after its first response. */
-  async visit(method: string, request: Uint8Array): Promise<void> {
+  async openAndCancel(method: string, request: Uint8Array): Promise<void> {
     // A member closes a connection that cancels more than 10,000 streams a second.
-    if (++this.#visits % 5000 === 0) this.#pause = setTimeout(1000);
+    if (++this.#openedStreams % 5000 === 0) this.#pause = setTimeout(1000);
     await this.#pause;
     return new Promise((resolve) => {
-      const stream = this.#client.stream(`/${method}`, long, {
+      const stream = this.#client.stream(`/${method}`, longTimeout, {
         onMessage: () => stream.cancel(),
         onEnd: () => resolve(),
       });
@@ -78,8 +78,8 @@ class Churning {
 
   async compact(): Promise<void> {
     await this.call('etcdserverpb.KV/Put', putRequest.encode({ key: 'k' }));
-    const answer = await this.call('etcdserverpb.KV/Range', rangeRequest.encode({ key: 'k' }));
-    const revision = rangeResponse.decode(answer).kvs[0]?.modRevision ?? 0;
+    const response = await this.call('etcdserverpb.KV/Range', rangeRequest.encode({ key: 'k' }));
+    const revision = rangeResponse.decode(response).kvs[0]?.modRevision ?? 0;
     await this.call(
       'etcdserverpb.KV/Compact',
       compactionRequest.encode({ revision, physical: true }),
@@ -88,11 +88,11 @@ class Churning {
 }
 
 /** Each function creates and removes one object. Lease 1 already exists. */
-const kinds: { readonly [name: string]: (at: Churning, n: number) => Promise<unknown> } = {
+const kinds: { readonly [name: string]: (at: ChurnClient, n: number) => Promise<unknown> } = {
   async leases(at, n) {
     const ID = BigInt(n + 2);
     await at.call('etcdserverpb.Lease/LeaseGrant', leaseGrantRequest.encode({ ID, TTL: TTL + n }));
-    await at.visit('etcdserverpb.Lease/LeaseKeepAlive', leaseRequest.encode({ ID }));
+    await at.openAndCancel('etcdserverpb.Lease/LeaseKeepAlive', leaseRequest.encode({ ID }));
     await at.call('etcdserverpb.Lease/LeaseRevoke', leaseRequest.encode({ ID }));
   },
   watches(at, n) {
@@ -102,28 +102,28 @@ const kinds: { readonly [name: string]: (at: Churning, n: number) => Promise<unk
       rangeEnd,
       startRevision: n % 2,
     });
-    return at.visit('etcdserverpb.Watch/Watch', watchRequest.encode({ createRequest }));
+    return at.openAndCancel('etcdserverpb.Watch/Watch', watchRequest.encode({ createRequest }));
   },
   async locks(at, n) {
-    const answer = await at.call(
+    const response = await at.call(
       'v3lockpb.Lock/Lock',
       lockRequest.encode({ name: `l${n}`, lease: 1n }),
     );
     await at.call(
       'v3lockpb.Lock/Unlock',
-      unlockRequest.encode({ key: lockResponse.decode(answer).key }),
+      unlockRequest.encode({ key: lockResponse.decode(response).key }),
     );
   },
   async elections(at, n) {
     const name = `e${n}`;
-    const answer = await at.call(
+    const response = await at.call(
       'v3electionpb.Election/Campaign',
       campaignRequest.encode({ name, lease: 1n }),
     );
-    await at.visit('v3electionpb.Election/Observe', leaderRequest.encode({ name }));
+    await at.openAndCancel('v3electionpb.Election/Observe', leaderRequest.encode({ name }));
     await at.call(
       'v3electionpb.Election/Resign',
-      proclaimRequest.encode({ leader: campaignResponse.decode(answer).leader }),
+      proclaimRequest.encode({ leader: campaignResponse.decode(response).leader }),
     );
   },
   calls: (at, n) =>
@@ -144,9 +144,9 @@ const kinds: { readonly [name: string]: (at: Churning, n: number) => Promise<unk
   },
 };
 
-for (const [name, comeAndGo] of Object.entries(kinds)) {
+for (const [name, createAndRemove] of Object.entries(kinds)) {
   deepTest(`memory stays flat while ${name} are created and removed`, async (context) => {
-    const members = await Members.probed(memberCount, [
+    const members = await Members.startWithProbe(memberCount, [
       '--unsafe-no-fsync',
       '--snapshot-count',
       '100',
@@ -154,15 +154,15 @@ for (const [name, comeAndGo] of Object.entries(kinds)) {
     const [port = 0] = members.ports;
     const client = await GrpcClient.connect(port);
     context.after(() => client.close());
-    const at = new Churning(port, client);
+    const at = new ChurnClient(port, client);
     await at.call('etcdserverpb.Lease/LeaseGrant', leaseGrantRequest.encode({ ID: 1n, TTL }));
     const retained = members.ports.map((): Retained[] => []);
     let next = 0;
     for (let round = 1; round <= rounds; round++) {
       const work = async (): Promise<void> => {
-        while (next < (round * count) / rounds) await comeAndGo(at, next++);
+        while (next < (round * count) / rounds) await createAndRemove(at, next++);
       };
-      await Promise.all(Array.from({ length: atOnce }, work));
+      await Promise.all(Array.from({ length: concurrency }, work));
       await at.compact();
       for (const [member, bytes] of retained.entries())
         bytes.push(JSON.parse(await members.probe(member, 'memory')));
@@ -185,7 +185,7 @@ deepTest('memory stays flat while tokens are created and removed', async (contex
     if (round % 2 === 0) await clock.advance(1000 * TTL);
     else access.changePassword('anna', '');
     tokens.deleteInvalid(access);
-    collectAll();
+    collectGarbage();
     const { heapUsed, external } = process.memoryUsage();
     bytes.push([heapUsed, external]);
   }
@@ -200,8 +200,10 @@ deepTest('memory stays flat while tokens are created and removed', async (contex
  */
 function assertFlat(context: TestContext, name: string, retained: readonly Retained[][]): void {
   for (const samples of retained) {
-    const texts = samples.map((parts) => parts.map((bytes) => (bytes / 1e6).toFixed(1)).join('+'));
-    context.diagnostic(`${count} ${name}, MB of heap+buffers: ${texts.join(' ')}`);
+    const formatted = samples.map((parts) =>
+      parts.map((bytes) => (bytes / 1e6).toFixed(1)).join('+'),
+    );
+    context.diagnostic(`${count} ${name}, MB of heap+buffers: ${formatted.join(' ')}`);
   }
   for (const samples of retained) {
     const heaps = samples.map(([heap]) => heap);

@@ -14,7 +14,7 @@ import type { Machine } from '../../../src/lab/simulate/store/machine.ts';
 import { lockRequest, lockResponse, unlockRequest } from '../../../src/store/api/concurrency.ts';
 import { putRequest, rangeRequest } from '../../../src/store/api/kv.ts';
 import { leaseGrantRequest } from '../../../src/store/api/lease.ts';
-import { FarCluster } from './far-cluster.ts';
+import { WanCluster } from './far-cluster.ts';
 
 interface Costs {
   readonly messages: number;
@@ -24,29 +24,29 @@ interface Costs {
   readonly kilobytes: Readonly<Record<number, number>>;
 }
 
-const recorded = {
+const baselines = {
   'a put': { messages: 6.7, writes: 3.1, syncs: 3.1, kilobytes: { 20: 130, 26: 140 } },
   'a get': { messages: 2.7, writes: 0, syncs: 0, kilobytes: { 20: 36, 26: 37 } },
   'a lock': { messages: 16.5, writes: 6.1, syncs: 6.1, kilobytes: { 20: 412, 26: 438 } },
   'an idle 100 ms': { messages: 2.2, writes: 0, syncs: 0, kilobytes: { 20: 220, 26: 206 } },
 } satisfies Record<string, Costs>;
 
-type Operation = (cluster: FarCluster, machine: Machine) => Promise<unknown>;
+type Operation = (cluster: WanCluster, machine: Machine) => Promise<unknown>;
 
-const calling =
+const callOperation =
   (path: string, request: Uint8Array): Operation =>
   (cluster, machine) =>
     cluster.within(1000, cluster.begin(machine, path, request));
 
-const operations: Record<keyof typeof recorded, Operation> = {
-  'a put': calling('KV/Put', putRequest.encode({ key: 'key', value: 'x'.repeat(100) })),
-  'a get': calling('KV/Range', rangeRequest.encode({ key: 'key' })),
+const operations: Record<keyof typeof baselines, Operation> = {
+  'a put': callOperation('KV/Put', putRequest.encode({ key: 'key', value: 'x'.repeat(100) })),
+  'a get': callOperation('KV/Range', rangeRequest.encode({ key: 'key' })),
   async 'a lock'(cluster, machine) {
     const request = lockRequest.encode({ name: 'lock', lease: 1n });
     const { key } = await cluster.call(1000, machine, '/v3lockpb.Lock/Lock', request, lockResponse);
-    await calling('/v3lockpb.Lock/Unlock', unlockRequest.encode({ key }))(cluster, machine);
+    await callOperation('/v3lockpb.Lock/Unlock', unlockRequest.encode({ key }))(cluster, machine);
   },
-  'an idle 100 ms': (cluster) => cluster.pass(100),
+  'an idle 100 ms': (cluster) => cluster.advance(100),
 };
 
 const repeats = 90;
@@ -67,13 +67,13 @@ function productBytes(node: HeapProfiler.SamplingHeapProfileNode, isCallerProduc
 
 async function allocatedBytes(work: () => Promise<void>): Promise<number> {
   const session = new Session();
-  const withGarbage = {
+  const samplingOptions = {
     samplingInterval: 1024,
     includeObjectsCollectedByMinorGC: true,
     includeObjectsCollectedByMajorGC: true,
   };
   session.connect();
-  await session.post('HeapProfiler.startSampling', withGarbage);
+  await session.post('HeapProfiler.startSampling', samplingOptions);
   await work();
   const { profile } = await session.post('HeapProfiler.stopSampling');
   session.disconnect();
@@ -88,31 +88,39 @@ async function countCalls(work: () => Promise<void>): Promise<Omit<Costs, 'kilob
   return { messages: send.callCount(), writes: write.callCount(), syncs: sync.callCount() };
 }
 
-for (const name of Object.keys(recorded) as (keyof typeof recorded)[])
+for (const name of Object.keys(baselines) as (keyof typeof baselines)[])
   test(`${name} costs at most 10% more than its recorded baseline`, async (t) => {
     const thresholds = { segmentBytes: 500_000, reserveBytes: 50_000 };
-    const cluster = await FarCluster.found({ size: 3, linkOf: () => ({}), thresholds });
+    const cluster = await WanCluster.bootstrap({ size: 3, linkOf: () => ({}), thresholds });
     const [leader] = cluster.byRole;
-    await calling('Lease/LeaseGrant', leaseGrantRequest.encode({ ID: 1n, TTL: 600 }))(
+    await callOperation('Lease/LeaseGrant', leaseGrantRequest.encode({ ID: 1n, TTL: 600 }))(
       cluster,
       leader,
     );
     await operations['a put'](cluster, leader);
-    await cluster.pass(3000);
+    await cluster.advance(3000);
     const work = async (): Promise<void> => {
       for (const machine of cluster.byRole)
         for (let count = 0; count < repeats / 3; count++) await operations[name](cluster, machine);
     };
 
     // The `countCalls` run also serves as a warm-up, so that compilation is not counted as allocation.
-    const found = { ...(await countCalls(work)), kilobytes: (await allocatedBytes(work)) / 1000 };
+    const measured = {
+      ...(await countCalls(work)),
+      kilobytes: (await allocatedBytes(work)) / 1000,
+    };
 
-    const { kilobytes, ...counts }: Costs = recorded[name];
-    const usual = { ...counts, kilobytes: kilobytes[Number.parseInt(process.versions.node, 10)] };
-    const kinds = Object.keys(found) as (keyof Costs)[];
-    t.diagnostic(kinds.map((kind) => `${kind}: ${(found[kind] / repeats).toFixed(2)}`).join(', '));
+    const { kilobytes, ...counts }: Costs = baselines[name];
+    const baseline = {
+      ...counts,
+      kilobytes: kilobytes[Number.parseInt(process.versions.node, 10)],
+    };
+    const kinds = Object.keys(measured) as (keyof Costs)[];
+    t.diagnostic(
+      kinds.map((kind) => `${kind}: ${(measured[kind] / repeats).toFixed(2)}`).join(', '),
+    );
     const grown = kinds.filter(
-      (kind) => found[kind] / repeats > 1.1 * (usual[kind] ?? Number.POSITIVE_INFINITY),
+      (kind) => measured[kind] / repeats > 1.1 * (baseline[kind] ?? Number.POSITIVE_INFINITY),
     );
     assert.deepEqual(grown, []);
   });

@@ -8,38 +8,40 @@ import type {
   RangeRequest,
 } from '../../../src/store/mvcc/requests.ts';
 import { compareOf, operationOf, putOf, rangeOf } from '../mvcc/requests.ts';
-import { compareFields, type PlainService } from './plain-service.ts';
+import { compareFields, type ModelService } from './plain-service.ts';
 
 const keys = ['a', 'a\0', 'a\0b', 'a\xff', 'b', 'ba', '\0', '\xff\xff'];
 
 /** A revision, which may be compacted already, or in the future. */
-export const drawRevision = (random: Random, { keyspace, compactRevision }: PlainService): number =>
-  nextInteger(random, Math.max(1, compactRevision - 2), keyspace.revision + 2);
+export const randomRevision = (
+  random: Random,
+  { keyspace, compactRevision }: ModelService,
+): number => nextInteger(random, Math.max(1, compactRevision - 2), keyspace.revision + 2);
 
-export function drawOperation(random: Random, plain: PlainService): Operation {
-  const draw = (end: number): number => nextInteger(random, 0, end);
-  const rarely = (end = 2): number => (draw(4) === 0 ? draw(end) : 0);
-  const oneOf = (texts: readonly string[]): string => texts[draw(texts.length)] ?? '';
-  const pairs = [...plain.keyspace.after([]).values()];
+export function randomOperation(random: Random, model: ModelService): Operation {
+  const randomBelow = (end: number): number => nextInteger(random, 0, end);
+  const rarely = (end = 2): number => (randomBelow(4) === 0 ? randomBelow(end) : 0);
+  const oneOf = (choices: readonly string[]): string => choices[randomBelow(choices.length)] ?? '';
+  const pairs = [...model.keyspace.after([]).values()];
   /** Picks the revision of an existing key, so that comparisons can succeed. */
   const revision = (): number => {
-    const pair = pairs[draw(pairs.length)];
-    return (draw(2) > 0 ? pair?.modRevision : pair?.createRevision) ?? 0;
+    const pair = pairs[randomBelow(pairs.length)];
+    return (randomBelow(2) > 0 ? pair?.modRevision : pair?.createRevision) ?? 0;
   };
   const range = () => ({ key: oneOf(keys), rangeEnd: oneOf(['', '\0', oneOf(keys)]) });
-  const some = <Item>(end: number, item: () => Item): Item[] =>
-    Array.from({ length: draw(end) }, item);
+  const randomList = <Item>(end: number, item: () => Item): Item[] =>
+    Array.from({ length: randomBelow(end) }, item);
 
   const read = (): RangeRequest => {
     const { key, rangeEnd } = range();
-    const [sortOrder, sortTarget] = [draw(3), draw(5)];
+    const [sortOrder, sortTarget] = [randomBelow(3), randomBelow(5)];
     // Without a sort order, etcd sorts only after applying the limit, which clients cannot rely on.
     const limit = sortOrder === 0 && sortTarget > 0 ? 0 : rarely(5);
     return rangeOf(key, rangeEnd, {
       limit,
       sortOrder,
       sortTarget,
-      revision: draw(3) ? 0 : drawRevision(random, plain),
+      revision: randomBelow(3) ? 0 : randomRevision(random, model),
       keysOnly: rarely() > 0,
       countOnly: rarely() > 0,
       minModRevision: rarely() && revision(),
@@ -49,32 +51,38 @@ export function drawOperation(random: Random, plain: PlainService): Operation {
     });
   };
   const put = (key: string): PutRequest => {
-    const [ignoreValue, ignoreLease, prevKv] = [rarely() > 0, rarely() > 0, draw(2) > 0];
+    const [ignoreValue, ignoreLease, prevKv] = [rarely() > 0, rarely() > 0, randomBelow(2) > 0];
     const lease = ignoreLease ? 0n : BigInt(rarely(5));
-    const value = ignoreValue ? '' : `${draw(3)}`;
+    const value = ignoreValue ? '' : `${randomBelow(3)}`;
     return putOf(key, value, { lease, prevKv, ignoreValue, ignoreLease });
   };
   const compare = (): Compare => {
-    const [target, result] = [draw(5), draw(4)];
-    const numbers = [draw(4), revision(), revision(), `${draw(3)}`, BigInt(draw(5))];
-    const wanted = { [compareFields[target] ?? '']: numbers[target] };
-    return compareOf('', { ...range(), ...wanted, target, result });
+    const [target, result] = [randomBelow(5), randomBelow(4)];
+    const numbers = [
+      randomBelow(4),
+      revision(),
+      revision(),
+      `${randomBelow(3)}`,
+      BigInt(randomBelow(5)),
+    ];
+    const operand = { [compareFields[target] ?? '']: numbers[target] };
+    return compareOf('', { ...range(), ...operand, target, result });
   };
 
   /** The keys not yet written, because a transaction may write each key only once. */
-  const free = [...keys];
+  const unwrittenKeys = [...keys];
   const operation = (depth: number): Operation => {
-    const kind = draw(10);
-    if (kind < 5 && free.length > 0) {
-      const [key = ''] = free.splice(draw(free.length), 1);
+    const kind = randomBelow(10);
+    if (kind < 5 && unwrittenKeys.length > 0) {
+      const [key = ''] = unwrittenKeys.splice(randomBelow(unwrittenKeys.length), 1);
       if (kind < 4) return operationOf({ requestPut: put(key) });
       // Within a transaction, a deleted range may overlap a put only if the range is open-ended.
       const deleted = depth === 0 ? range() : { key, rangeEnd: oneOf(['', '\0']) };
-      return operationOf({ requestDeleteRange: { ...deleted, prevKv: draw(2) > 0 } });
+      return operationOf({ requestDeleteRange: { ...deleted, prevKv: randomBelow(2) > 0 } });
     }
     if (kind > 7 || depth > 2) return operationOf({ requestRange: read() });
-    const branch = (): Operation[] => some(4, () => operation(depth + 1));
-    const requestTxn = { compare: some(3, compare), success: branch(), failure: branch() };
+    const branch = (): Operation[] => randomList(4, () => operation(depth + 1));
+    const requestTxn = { compare: randomList(3, compare), success: branch(), failure: branch() };
     return operationOf({ requestTxn });
   };
   return operation(0);

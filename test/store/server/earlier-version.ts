@@ -23,11 +23,12 @@ export const releases = {
 export const earlierLevel = 2;
 
 const root = repositoryFile('');
-const isKnown = Object.values(releases).every(
+const hasReleaseCommits = Object.values(releases).every(
   (commit) => spawnSync('git', ['cat-file', '-e', commit], { cwd: root }).status === 0,
 );
 
-const advice = 'the clone lacks the commits of earlier releases: run `git fetch --unshallow`';
+const shallowCloneMessage =
+  'the clone lacks the commits of earlier releases: run `git fetch --unshallow`';
 
 /** Builds an earlier release, and resolves to the path of its executable. The build is deleted after the tests. */
 export async function earlierVersion(commit: string = releases['0.2.0']): Promise<string> {
@@ -42,7 +43,7 @@ export async function earlierLibrary(commit: string): Promise<typeof library> {
 
 /** Returns a directory with these files of a release. It is deleted after the tests. */
 export function extractRelease(commit: string, files: readonly string[]): string {
-  if (!isKnown) throw new Error(advice);
+  if (!hasReleaseCommits) throw new Error(shallowCloneMessage);
   const directory = mkdtempSync(join(tmpdir(), 'raftwright-earlier-'));
   after(() => rmSync(directory, { recursive: true }));
   const archive = join(directory, 'archive.tar');

@@ -12,7 +12,7 @@ import { World } from '../../../src/lab/simulate/store/world.ts';
 import type { MessageType } from '../../../src/rpc/protobuf/message-type.ts';
 import type { Member } from '../../../src/store/server/member/member.ts';
 
-export interface FarOptions {
+export interface WanOptions {
   readonly size: number;
   /** The link between two addresses, which contain the names n1, n2, and so on. */
   readonly linkOf: (from: string, to: string) => Partial<Link>;
@@ -21,14 +21,14 @@ export interface FarOptions {
   readonly thresholds?: RandomThresholds;
 }
 
-export class FarCluster {
+export class WanCluster {
   readonly world: World = new World();
   readonly machines: Machine[] = [];
   readonly hosts: Hosts;
-  readonly #options: FarOptions;
+  readonly #options: WanOptions;
   readonly #rng: Rng;
 
-  private constructor(options: FarOptions) {
+  private constructor(options: WanOptions) {
     this.#options = options;
     this.#rng = new Rng(options.seed ?? 1);
     this.hosts = new Hosts(this.world.clock, this.#rng.random, 0.2, {
@@ -37,8 +37,8 @@ export class FarCluster {
   }
 
   /** Bootstraps a cluster, and resolves when all members are ready. */
-  static async found(options: FarOptions): Promise<FarCluster> {
-    const cluster = new FarCluster(options);
+  static async bootstrap(options: WanOptions): Promise<WanCluster> {
+    const cluster = new WanCluster(options);
     for (let count = 0; count < options.size; count++) cluster.add(options.size).start();
     await cluster.until('bootstrap', () =>
       cluster.machines.every(({ process }) => process?.isReady),
@@ -87,7 +87,7 @@ export class FarCluster {
     assert.ok(isInTime, `${what} took over ${ms} ms:\n${this.world.trace.slice(-30).join('\n')}`);
   }
 
-  async pass(ms: number): Promise<void> {
+  async advance(ms: number): Promise<void> {
     const untilMs = this.nowMs + ms;
     this.world.clock.after(ms, () => {});
     await this.until('time', () => this.nowMs >= untilMs, ms + 1);
@@ -121,14 +121,14 @@ export class FarCluster {
   }
 
   /** Makes a unary call that must complete within `ms`. */
-  async call<Answer extends object>(
+  async call<Response extends object>(
     ms: number,
     machine: Machine,
     path: string,
     request: Uint8Array,
-    answer: MessageType<Answer>,
-  ): Promise<Answer> {
-    return answer.decode(await this.within(ms, this.begin(machine, path, request), path));
+    responseType: MessageType<Response>,
+  ): Promise<Response> {
+    return responseType.decode(await this.within(ms, this.begin(machine, path, request), path));
   }
 }
 

@@ -8,9 +8,9 @@ import { versionsInMemory } from '../mvcc/in-memory.ts';
 export class MachineInMemory extends StoreMachine {
   readonly #tables: { versions: Keyspace['versions'] };
 
-  constructor(announce?: EmitEvent) {
+  constructor(emitEvent?: EmitEvent) {
     const tables = { versions: versionsInMemory() };
-    super(() => new Keyspace(tables.versions), null, announce);
+    super(() => new Keyspace(tables.versions), null, emitEvent);
     this.#tables = tables;
   }
 

@@ -57,30 +57,30 @@ test('etcdctl works with the store', etcdctl, async () => {
 test('after a kill of any member, acknowledged writes and leases remain, and watches miss nothing', async () => {
   const members = await Members.start(3);
   const writers = new Writers(members.ports);
-  const follower = new Follower(members.ports);
-  const lease = await grantedLease(members.ports);
-  const renewals = renewing(members.ports, lease, () => writers.isWriting);
+  const watcher = new ResumingWatcher(members.ports);
+  const lease = await grantLease(members.ports);
+  const renewals = keepRenewing(members.ports, lease, () => writers.isWriting);
   for (const at of [0, 1, 2, 0]) {
-    await writers.grow();
+    await writers.waitForWrites();
     await members.kill(at);
-    await writers.grow();
+    await writers.waitForWrites();
     await members.restart(at);
   }
-  await writers.grow();
-  const keys = await writers.end();
+  await writers.waitForWrites();
+  const keys = await writers.stopAndVerify();
   assert.ok((await renewals) > 0);
   const hasLease = keys.some(({ key }) => key === 'leased');
   assert.ok(hasLease, 'a renewed lease must not expire');
-  await follower.end(keys);
+  await watcher.end(keys);
 });
 
 /** Watches all keys, and resumes on the next member when one fails. */
-class Follower {
+class ResumingWatcher {
   readonly #ports: readonly number[];
   readonly #values = new Map<string, string>();
-  #seen = 1;
+  #lastRevision = 1;
   #client: GrpcClient | null = null;
-  #isOver = false;
+  #isStopped = false;
 
   constructor(ports: readonly number[]) {
     this.#ports = ports;
@@ -91,30 +91,30 @@ class Follower {
     const port = this.#ports[at % this.#ports.length] ?? 0;
     const client = await GrpcClient.connect(port).catch(() => null);
     this.#client = client;
-    const goOn = (): void => {
-      if (!this.#isOver) setTimeout(() => void this.#watch(at + 1), 10);
+    const resume = (): void => {
+      if (!this.#isStopped) setTimeout(() => void this.#watch(at + 1), 10);
     };
-    if (client === null) return goOn();
+    if (client === null) return resume();
     const stream = client.stream(
       '/etcdserverpb.Watch/Watch',
       {},
       {
-        onMessage: (bytes) => this.#take(watchResponse.decode(bytes)),
-        onEnd: goOn,
+        onMessage: (bytes) => this.#onResponse(watchResponse.decode(bytes)),
+        onEnd: resume,
       },
     );
-    const startRevision = this.#seen + 1;
+    const startRevision = this.#lastRevision + 1;
     const createRequest = { key: '\0', rangeEnd: '\0', startRevision };
     stream.send(watchRequest.encode({ createRequest: watchCreateRequest.create(createRequest) }));
   }
 
-  #take({ events }: WatchResponse): void {
+  #onResponse({ events }: WatchResponse): void {
     for (const { kv } of events) {
       assert.ok(
-        kv !== undefined && kv.modRevision === this.#seen + 1,
+        kv !== undefined && kv.modRevision === this.#lastRevision + 1,
         'revision skipped or repeated',
       );
-      this.#seen = kv.modRevision;
+      this.#lastRevision = kv.modRevision;
       this.#values.set(kv.key, kv.value);
     }
   }
@@ -122,15 +122,15 @@ class Follower {
   /** Waits until the watch has seen exactly these key-value pairs, and then cancels it. */
   async end(kvs: readonly KeyValue[]): Promise<void> {
     const last = Math.max(...kvs.map(({ modRevision }) => modRevision));
-    while (this.#seen < last) await new Promise((resolve) => setTimeout(resolve, 10));
-    this.#isOver = true;
+    while (this.#lastRevision < last) await new Promise((resolve) => setTimeout(resolve, 10));
+    this.#isStopped = true;
     this.#client?.close();
     assert.deepEqual(this.#values, new Map(kvs.map(({ key, value }) => [key, value])));
   }
 }
 
 /** Grants a short lease, and attaches a key to it. */
-async function grantedLease([port = 0]: readonly number[]): Promise<bigint> {
+async function grantLease([port = 0]: readonly number[]): Promise<bigint> {
   const client = await GrpcClient.connect(port);
   const request = leaseGrantRequest.encode({ TTL: 30 });
   const { ID } = leaseGrantResponse.decode(
@@ -143,13 +143,13 @@ async function grantedLease([port = 0]: readonly number[]): Promise<bigint> {
 }
 
 /** Renews a lease on each member in turn. Returns the number of confirmed renewals. */
-async function renewing(
+async function keepRenewing(
   ports: readonly number[],
   ID: bigint,
-  isWanted: () => boolean,
+  shouldContinue: () => boolean,
 ): Promise<number> {
   let confirmed = 0;
-  for (let at = 0; isWanted(); at++) {
+  for (let at = 0; shouldContinue(); at++) {
     const client = await GrpcClient.connect(ports[at % ports.length] ?? 0).catch(() => null);
     if (client !== null) {
       const renewal = client.unary(
@@ -217,9 +217,9 @@ test('a member shuts down gracefully on a signal, exits with that signal, and re
   const put = async () => {
     const client = await GrpcClient.connect(members.ports[0] ?? 0);
     const request = putRequest.encode({ key: 'a', value: 'b', prevKv: true });
-    const answer = await client.unary('/etcdserverpb.KV/Put', request);
+    const response = await client.unary('/etcdserverpb.KV/Put', request);
     client.close();
-    return answer.toString('latin1');
+    return response.toString('latin1');
   };
   await put();
   const watching = await GrpcClient.connect(members.ports[0] ?? 0);

@@ -40,8 +40,10 @@ export class Members {
   program: string = program;
   readonly #env: Record<string, string> = {};
 
-  private constructor(ports: readonly number[], more: readonly string[]) {
-    const scheme = more.some((flag) => /^--(cert-file|auto-tls)$/.test(flag)) ? 'https' : 'http';
+  private constructor(ports: readonly number[], extraFlags: readonly string[]) {
+    const scheme = extraFlags.some((flag) => /^--(cert-file|auto-tls)$/.test(flag))
+      ? 'https'
+      : 'http';
     const count = ports.length / 2;
     this.ports = ports.slice(0, count);
     const url = (port = 0): string => `${scheme}://127.0.0.1:${port}`;
@@ -50,7 +52,7 @@ export class Members {
     this.#flags = this.ports.map((port, at) => [
       ...['--name', `n${at}`, '--data-dir', join(this.directory, `n${at}`)],
       ...['--listen-client-urls', url(port), '--listen-peer-urls', url(ports[count + at])],
-      ...['--initial-cluster', cluster, ...more],
+      ...['--initial-cluster', cluster, ...extraFlags],
     ]);
     this.#children = this.ports.map(() => null);
     after(async () => {
@@ -84,7 +86,7 @@ export class Members {
   }
 
   /** Starts members with probe.ts loaded. */
-  static async probed(count: number, flags: readonly string[] = []): Promise<Members> {
+  static async startWithProbe(count: number, flags: readonly string[] = []): Promise<Members> {
     const members = new Members(await freePorts(2 * count), flags);
     members.#env['NODE_OPTIONS'] = `--import=${new URL('probe.js', import.meta.url)}`;
     await Promise.all(members.ports.map((_, at) => members.restart(at)));
@@ -102,7 +104,7 @@ export class Members {
   }
 
   /** Starts a single member, whose name is n0, on a copy of its data directory. */
-  static async continued(directory: string, flags: readonly string[] = []): Promise<Members> {
+  static async startOnCopy(directory: string, flags: readonly string[] = []): Promise<Members> {
     const members = new Members(await freePorts(2), flags);
     cpSync(directory, members.directoryOf(0), { recursive: true });
     await members.restart(0);
@@ -110,14 +112,14 @@ export class Members {
   }
 
   /** Starts a new cluster from a backup, or from the data directory of a stopped member. */
-  static async restored(
+  static async startFromBackup(
     count: number,
     source: string,
     flags: readonly string[] = [],
   ): Promise<Members> {
     const members = new Members(await freePorts(2 * count), []);
-    for (const own of members.#flags) {
-      const { status, stderr } = await run(program, ['restore', source, ...own, ...flags]);
+    for (const memberFlags of members.#flags) {
+      const { status, stderr } = await run(program, ['restore', source, ...memberFlags, ...flags]);
       assert.equal(status, 0, stderr);
     }
     await Promise.all(members.ports.map((_, at) => members.restart(at)));
@@ -129,17 +131,17 @@ export class Members {
   }
 
   /** Adds a member through the API and starts it. Resolves when it is ready, or its log matches `logPattern`. */
-  async add(sign?: RegExp): Promise<void> {
+  async add(logPattern?: RegExp): Promise<void> {
     const [port = 0, peerPort] = await freePorts(2);
     const [name, peerURL] = [`n${this.ports.length}`, `http://127.0.0.1:${peerPort}`];
-    const ask = () => post(this.ports[0], 'cluster/member/add', { peerURLs: [peerURL] });
-    let answer = await ask();
+    const requestAdd = () => post(this.ports[0], 'cluster/member/add', { peerURLs: [peerURL] });
+    let response = await requestAdd();
     // Retry, because MemberAdd is rejected until the members have been connected for a few seconds.
-    while (/unhealthy cluster/.test(String(answer.body['message']))) {
+    while (/unhealthy cluster/.test(String(response.body['message']))) {
       await setTimeout(100);
-      answer = await ask();
+      response = await requestAdd();
     }
-    if (answer.status !== 200) throw new Error(JSON.stringify(answer.body));
+    if (response.status !== 200) throw new Error(JSON.stringify(response.body));
     this.#cluster.push(`${name}=${peerURL}`);
     this.ports.push(port);
     this.#flags.push([
@@ -147,7 +149,7 @@ export class Members {
       ...['--listen-client-urls', `http://127.0.0.1:${port}`, '--listen-peer-urls', peerURL],
       ...['--initial-cluster', this.#cluster.join(), '--initial-cluster-state', 'existing'],
     ]);
-    await this.restart(this.ports.length - 1, sign);
+    await this.restart(this.ports.length - 1, logPattern);
   }
 
   /** Adds flags for the next starts of a member. They replace earlier ones of the same name. */
@@ -166,8 +168,8 @@ export class Members {
   }
 
   /** Resolves when a running member's log matches. */
-  async untilLogged(at: number, sign: RegExp): Promise<void> {
-    await this.#children[at]?.until(({ stderr }) => sign.test(stderr));
+  async untilLogged(at: number, logPattern: RegExp): Promise<void> {
+    await this.#children[at]?.until(({ stderr }) => logPattern.test(stderr));
   }
 
   pidOf(at: number): number | undefined {
@@ -179,7 +181,7 @@ export class Members {
   }
 
   /** Starts a member that is expected to fail, and resolves to its output. */
-  async refusal(at: number): Promise<string> {
+  async startExpectingFailure(at: number): Promise<string> {
     const child = new Child(this.program, ['serve', ...(this.#flags[at] ?? [])]);
     const { stderr } = await child.ended;
     return stderr;
@@ -190,12 +192,16 @@ export class Members {
   }
 
   /** Starts a member, and resolves when its log matches `logPattern`, which by default means that it is ready. */
-  async restart(at: number, sign: RegExp = ready, env: Record<string, string> = {}): Promise<void> {
+  async restart(
+    at: number,
+    logPattern: RegExp = ready,
+    env: Record<string, string> = {},
+  ): Promise<void> {
     this.#children[at] = new Child(this.program, ['serve', ...(this.#flags[at] ?? [])], {
       ...this.#env,
       ...env,
     });
-    await this.untilLogged(at, sign);
+    await this.untilLogged(at, logPattern);
   }
 
   /** What a member has logged since its start. */

@@ -14,10 +14,10 @@ import { Members } from './members.ts';
 const [keys, valueBytes, clients, phaseMs] = [200_000, 10_000, 200, 10_000];
 const everything = api.rangeRequest.encode({ key: '\0', rangeEnd: '\0' });
 const kv = '/etcdserverpb.KV';
-const ignoring = { onMessage() {}, onEnd() {} };
+const ignoreResponses = { onMessage() {}, onEnd() {} };
 
-function askForAll(socket: Socket): void {
-  const stream = new GrpcClient(socket, 'a').stream(`${kv}/Range`, {}, ignoring);
+function requestAllKeys(socket: Socket): void {
+  const stream = new GrpcClient(socket, 'a').stream(`${kv}/Range`, {}, ignoreResponses);
   stream.send(everything);
   stream.end();
 }
@@ -25,12 +25,16 @@ function askForAll(socket: Socket): void {
 /** The client behaviour in each phase of the test. Clients that read responses discard them without parsing. */
 const phases: { readonly [name: string]: (socket: Socket) => void } = {
   'ranges that are not read': (socket) => {
-    askForAll(socket);
+    requestAllKeys(socket);
     socket.pause();
   },
   'watches from the first revision that are not read': (socket) => {
     const createRequest = { key: '\0', rangeEnd: '\0', startRevision: 1 };
-    const stream = new GrpcClient(socket, 'a').stream('/etcdserverpb.Watch/Watch', {}, ignoring);
+    const stream = new GrpcClient(socket, 'a').stream(
+      '/etcdserverpb.Watch/Watch',
+      {},
+      ignoreResponses,
+    );
     stream.send(watchRequest.encode({ createRequest } as never));
     socket.pause();
   },
@@ -59,7 +63,7 @@ deepTest(
     const flags = ['--memory-bytes=256MiB', '--quota-backend-bytes=-1'];
     const members = await Members.start(1, flags);
     const [port = 0] = members.ports;
-    const notePeak = (phase: string): void => {
+    const recordPeak = (phase: string): void => {
       const directory = `/proc/${members.pidOf(0)}`;
       const peak = Number(/VmHWM:\s*(\d+)/.exec(readFileSync(`${directory}/status`, 'utf8'))?.[1]);
       t.diagnostic(`${phase}: ${Math.round(peak / 1024)} MiB`);
@@ -77,29 +81,32 @@ deepTest(
       }
     };
     await Promise.all(Array.from({ length: 8 }, fill));
-    notePeak('writing');
+    recordPeak('writing');
     for (const [name, begin] of Object.entries(phases)) {
       const sockets = Array.from({ length: clients }, () => connect(port).on('error', () => {}));
       await Promise.all(sockets.map((socket) => once(socket, 'connect')));
       for (const socket of sockets) begin(socket);
-      let longestMs = 0;
+      let maxLatencyMs = 0;
       for (const endMs = performance.now() + phaseMs; performance.now() < endMs; ) {
         const startMs = performance.now();
         await client.unary(`${kv}/Put`, api.putRequest.encode({ key: 'modest' }));
         await client.unary(`${kv}/Range`, api.rangeRequest.encode({ key: 'modest' }));
-        longestMs = Math.max(longestMs, performance.now() - startMs);
+        maxLatencyMs = Math.max(maxLatencyMs, performance.now() - startMs);
         await setTimeout(20);
       }
       for (const socket of sockets) socket.destroy();
-      notePeak(`${name} (a put and a get took up to ${Math.round(longestMs)} ms)`);
+      recordPeak(`${name} (a put and a get took up to ${Math.round(maxLatencyMs)} ms)`);
     }
     client.close();
     await members.kill(0);
     await members.restart(0);
     client = await GrpcClient.connect(port);
-    const counting = api.rangeRequest.encode({ key: 'k', rangeEnd: 'l', countOnly: true });
-    assert.equal(api.rangeResponse.decode(await client.unary(`${kv}/Range`, counting)).count, keys);
+    const countRequest = api.rangeRequest.encode({ key: 'k', rangeEnd: 'l', countOnly: true });
+    assert.equal(
+      api.rangeResponse.decode(await client.unary(`${kv}/Range`, countRequest)).count,
+      keys,
+    );
     client.close();
-    notePeak('restart');
+    recordPeak('restart');
   },
 );

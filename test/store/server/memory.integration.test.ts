@@ -34,18 +34,18 @@ for (let at = 0; at < count; at++) {
   await call('Put', api.putRequest.encode({ key: keyOf(at), value: contentOf(at) }));
 }
 
-const isWhole = (kvs: readonly { readonly key: string; readonly value: string }[]): boolean =>
+const isComplete = (kvs: readonly { readonly key: string; readonly value: string }[]): boolean =>
   kvs.length === count &&
   kvs.every(({ key, value }, at) => key === keyOf(at) && value === contentOf(at));
 
 test('a range larger than the memory budget is returned in full, including at an old revision and as JSON', async () => {
-  assert.ok(isWhole((await range(all)).kvs));
+  assert.ok(isComplete((await range(all)).kvs));
   const { body } = await post(port, 'kv/range', { key: btoa('k'), range_end: btoa('l') });
   const kvs = body['kvs'] as { key: string; value: string }[];
-  assert.ok(isWhole(kvs.map(({ key, value }) => ({ key: atob(key), value: atob(value) }))));
+  assert.ok(isComplete(kvs.map(({ key, value }) => ({ key: atob(key), value: atob(value) }))));
   assert.equal(body['count'], String(count));
   await call('Put', api.putRequest.encode({ key: keyOf(3), value: 'later' }));
-  assert.ok(isWhole((await range({ ...all, revision: count + 1 })).kvs));
+  assert.ok(isComplete((await range({ ...all, revision: count + 1 })).kvs));
   await call('Put', api.putRequest.encode({ key: keyOf(3), value: contentOf(3) }));
 });
 
@@ -82,7 +82,7 @@ test('a revision with too many events cancels only the watch that would receive 
       const stream = client.stream('/etcdserverpb.Watch/Watch', {}, { onMessage, onEnd: reject });
       stream.send(watchRequest.encode({ createRequest } as never));
     });
-  const answers = Promise.all([
+  const responses = Promise.all([
     watch({ ...all, prevKv: true }),
     watch({ ...all, prevKv: true }),
     watch({ ...all, rangeEnd: 'm', prevKv: true, filters: [filterTypes.noDelete] }),
@@ -92,8 +92,8 @@ test('a revision with too many events cancels only the watch that would receive 
   const deleted = await call('DeleteRange', api.deleteRangeRequest.encode(all));
   const revision = api.deleteRangeResponse.decode(deleted).header?.revision ?? 0;
   await call('Put', api.putRequest.encode({ key: 'l' }));
-  const [greedy, alike, filtered, plain, single] = await answers;
-  for (const { canceled, compactRevision } of [greedy, alike]) {
+  const [oversized, oversizedTwin, filtered, plain, single] = await responses;
+  for (const { canceled, compactRevision } of [oversized, oversizedTwin]) {
     assert.deepEqual([canceled, compactRevision], [true, revision + 1]);
   }
   assert.equal(filtered.events[0]?.kv?.key, 'l');
@@ -106,8 +106,8 @@ test('a revision with too many events cancels only the watch that would receive 
 test('leaked client connections do not exhaust the file descriptors that a member needs for storage', async () => {
   const limited = join(members.directory, 'limited');
   writeFileSync(limited, `#!/bin/sh\nulimit -n 200\nexec '${program}' "$@"\n`, { mode: 0o755 });
-  const few = await Members.start(1, ['--snapshot-count', '5'], [limited]);
-  const [port = 0] = few.ports;
+  const limitedMembers = await Members.start(1, ['--snapshot-count', '5'], [limited]);
+  const [port = 0] = limitedMembers.ports;
   const writer = await GrpcClient.connect(port);
   // An open call protects this connection from eviction.
   await new Promise((onMessage) => {
@@ -120,11 +120,11 @@ test('leaked client connections do not exhaust the file descriptors that a membe
     leaked.push(socket);
     await once(socket, 'connect');
   }
-  await few.untilLogged(0, /too many connections.*limit of open files/);
+  await limitedMembers.untilLogged(0, /too many connections.*limit of open files/);
   for (let at = 0; at < 40; at++) {
     await writer.unary('/etcdserverpb.KV/Put', api.putRequest.encode({ key: `${at}` }));
   }
-  assert.doesNotMatch(few.logOf(0), /EMFILE/);
+  assert.doesNotMatch(limitedMembers.logOf(0), /EMFILE/);
   for (const socket of leaked) socket.destroy();
   writer.close();
 });

@@ -5,7 +5,7 @@ import { spawnSync } from 'node:child_process';
 import { test } from 'node:test';
 import { setTimeout } from 'node:timers/promises';
 import { Child, hangMs } from '../../support/process.ts';
-import { StoreClient, writtenTo } from './backups.ts';
+import { StoreClient, writeSampleData } from './backups.ts';
 import { Members } from './members.ts';
 
 const canMirror = spawnSync('etcdctl', ['make-mirror', '--help'], {
@@ -23,7 +23,7 @@ test('etcdctl make-mirror copies all keys, and follows each change', {
 }, async (t) => {
   const [from, to] = [await Members.start(1), await Members.start(1)];
   const [source, target] = [await StoreClient.of(from), await StoreClient.of(to)];
-  await writtenTo(source);
+  await writeSampleData(source);
   // This key marks the end of the copy, because make-mirror copies existing keys in key order and then later changes.
   await source.put('the last', 'copied');
   const args = ['--endpoints', from.endpoints, 'make-mirror', to.endpoints];

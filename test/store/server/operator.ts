@@ -3,7 +3,7 @@
 import { setTimeout } from 'node:timers/promises';
 import { post } from './members.ts';
 
-export interface Listed {
+export interface ListedMember {
   readonly ID: string;
   readonly name?: string;
   readonly peerURLs: readonly string[];
@@ -13,7 +13,7 @@ export interface Listed {
 
 type Port = number | undefined;
 
-async function answered(port: Port, path: string, request: object) {
+async function postUntilOk(port: Port, path: string, request: object) {
   for (;;) {
     const { status, body } = await post(port, path, request);
     if (status === 200) return body;
@@ -22,26 +22,26 @@ async function answered(port: Port, path: string, request: object) {
 }
 
 export async function put(port: Port, key: string): Promise<void> {
-  await answered(port, 'kv/put', { key: btoa(key), value: '' });
+  await postUntilOk(port, 'kv/put', { key: btoa(key), value: '' });
 }
 
 export async function keysAt(port: Port): Promise<string[]> {
-  const { kvs = [] } = await answered(port, 'kv/range', { key: 'AA==', range_end: 'AA==' });
+  const { kvs = [] } = await postUntilOk(port, 'kv/range', { key: 'AA==', range_end: 'AA==' });
   return (kvs as readonly { readonly key: string }[]).map(({ key }) => atob(key));
 }
 
-export async function listed(port: Port): Promise<readonly Listed[]> {
-  const { members } = await answered(port, 'cluster/member/list', { linearizable: true });
-  return members as readonly Listed[];
+export async function listMembers(port: Port): Promise<readonly ListedMember[]> {
+  const { members } = await postUntilOk(port, 'cluster/member/list', { linearizable: true });
+  return members as readonly ListedMember[];
 }
 
 export async function headerAt(port: Port): Promise<{ cluster_id?: string; member_id: string }> {
-  const { header } = await answered(port, 'maintenance/status', {});
+  const { header } = await postUntilOk(port, 'maintenance/status', {});
   return header as { cluster_id?: string; member_id: string };
 }
 
 export async function untilVoters(port: Port, count: number): Promise<void> {
-  while ((await listed(port)).filter(({ isLearner }) => !isLearner).length !== count) {
+  while ((await listMembers(port)).filter(({ isLearner }) => !isLearner).length !== count) {
     await setTimeout(20);
   }
 }

@@ -16,11 +16,11 @@ test('many short jobs share one time slice per event loop iteration', async () =
   let isOver = false;
   const jobs = Array.from({ length: 100 }, () => stepByStep(job(), sharedPauses(loop)));
   void Promise.all(jobs).then(() => (isOver = true));
-  let longestMs = 0;
+  let maxSliceMs = 0;
   for (let lastMs = 0; !isOver; ) {
-    longestMs = Math.max(longestMs, nowMs - lastMs);
+    maxSliceMs = Math.max(maxSliceMs, nowMs - lastMs);
     lastMs = nowMs;
     await new Promise(setImmediate);
   }
-  assert.deepEqual([nowMs, longestMs <= 10], [400, true]);
+  assert.deepEqual([nowMs, maxSliceMs <= 10], [400, true]);
 });

@@ -18,9 +18,9 @@ import {
   RefusedRequest,
 } from '../../../src/store/mvcc/requests.ts';
 import {
-  type PlainChange,
-  PlainKeyspace,
-  type PlainState,
+  type ModelChange,
+  ModelKeyspace,
+  type ModelState,
   pairsIn,
 } from '../mvcc/plain-keyspace.ts';
 import type { TextPut } from '../mvcc/requests.ts';
@@ -39,39 +39,39 @@ function refuseIf(condition: boolean, refusal: Refusal): void {
   if (condition) throw new RefusedRequest(refusal);
 }
 
-const within = (state: PlainState, { key, rangeEnd }: Keys): readonly KeyValue[] =>
+const within = (state: ModelState, { key, rangeEnd }: Keys): readonly KeyValue[] =>
   pairsIn(state, key, rangeEnd === '' ? `${key}\0` : rangeEnd === '\0' ? null : rangeEnd);
 
 const missing = { version: 0, createRevision: 0, modRevision: 0, value: '', lease: 0n };
 
-function holds(state: PlainState, comparison: Compare): boolean {
+function holds(state: ModelState, comparison: Compare): boolean {
   const field = compareFields[comparison.target] ?? 'version';
   const found = within(state, comparison);
   // For a missing key, numeric fields compare as 0, and value comparisons always fail.
   if (found.length === 0 && field === 'value') return false;
   return (found.length === 0 ? [missing] : found).every((kv) => {
-    const [actual, wanted] = [kv[field], comparison[field] ?? 0];
-    const results = [actual === wanted, actual > wanted, actual < wanted, actual !== wanted];
+    const [actual, operand] = [kv[field], comparison[field] ?? 0];
+    const results = [actual === operand, actual > operand, actual < operand, actual !== operand];
     return results[comparison.result];
   });
 }
 
-export class PlainService {
-  readonly keyspace: PlainKeyspace = new PlainKeyspace();
+export class ModelService {
+  readonly keyspace: ModelKeyspace = new ModelKeyspace();
   readonly leases: Set<bigint> = new Set();
   compactRevision = 0;
 
-  #header(changes: readonly PlainChange[] = []) {
+  #header(changes: readonly ModelChange[] = []) {
     const revision = this.keyspace.revision + (changes.length > 0 ? 1 : 0);
     return responseHeader.create({ revision });
   }
 
   /** Executes a request on the model. @throws RefusedRequest, leaving the state unchanged */
-  answer(request: Operation): ResponseOp {
+  execute(request: Operation): ResponseOp {
     // A put outside a transaction checks its lease first.
     if (request.requestPut !== undefined) this.#checkLease(request.requestPut);
-    const changes: PlainChange[] = [];
-    const { responseTxn, ...others } = this.#answer(request, changes);
+    const changes: ModelChange[] = [];
+    const { responseTxn, ...others } = this.#execute(request, changes);
     this.keyspace.commit(changes);
     return { ...others, responseTxn: responseTxn && { ...responseTxn, header: this.#header() } };
   }
@@ -94,7 +94,7 @@ export class PlainService {
   }
 
   /** @param changes the changes made so far by the enclosing transaction, to which this operation adds its own */
-  #answer(operation: Operation, changes: PlainChange[]): ResponseOp {
+  #execute(operation: Operation, changes: ModelChange[]): ResponseOp {
     const { requestRange, requestPut, requestDeleteRange, requestTxn } = operation;
     const [before, state] = [this.keyspace.after([]), this.keyspace.after(changes)];
     if (requestPut !== undefined) {
@@ -108,22 +108,22 @@ export class PlainService {
     if (requestDeleteRange !== undefined) {
       const found = within(state, requestDeleteRange);
       for (const { key } of found) changes.push({ key });
-      const answer = { deleted: found.length, prevKvs: requestDeleteRange.prevKv ? found : [] };
+      const execute = { deleted: found.length, prevKvs: requestDeleteRange.prevKv ? found : [] };
       const header = this.#header(changes);
-      return responseOp.create({ responseDeleteRange: { header, ...answer } });
+      return responseOp.create({ responseDeleteRange: { header, ...execute } });
     }
     if (requestTxn !== undefined) {
       const { compare, success, failure } = requestTxn;
       const succeeded = compare.every((comparison) => holds(before, comparison));
-      const responses = (succeeded ? success : failure).map((each) => this.#answer(each, changes));
+      const responses = (succeeded ? success : failure).map((each) => this.#execute(each, changes));
       const header = responseHeader.create();
       return responseOp.create({ responseTxn: { header, succeeded, responses } });
     }
-    const answer = this.#range(requestRange as RangeRequest, state);
-    return responseOp.create({ responseRange: { header: this.#header(changes), ...answer } });
+    const execute = this.#range(requestRange as RangeRequest, state);
+    return responseOp.create({ responseRange: { header: this.#header(changes), ...execute } });
   }
 
-  #range(request: RangeRequest, newest: PlainState): Omit<RangeResponse, 'header'> {
+  #range(request: RangeRequest, newest: ModelState): Omit<RangeResponse, 'header'> {
     const { revision, sortOrder, countOnly } = request;
     refuseIf(revision > this.keyspace.revision, 'futureRevision');
     refuseIf(revision > 0 && revision < this.compactRevision, 'compacted');

@@ -7,12 +7,12 @@
  */
 
 import { createInterface } from 'node:readline';
-import { collectAll } from '../../support/retained.ts';
+import { collectGarbage } from '../../support/retained.ts';
 
 function retainedBytes(): string {
   // Run the garbage collector twice, because unreachable buffers are freed only by the second run.
-  collectAll();
-  collectAll();
+  collectGarbage();
+  collectGarbage();
   const { heapUsed, external } = process.memoryUsage();
   return JSON.stringify([heapUsed, external]);
 }

@@ -9,7 +9,7 @@ import { Members, post, program } from './members.ts';
 
 export const root = { name: 'root', password: 'secret of root' } as const;
 
-export class Restorable {
+export class RestorableStore {
   readonly members: Members;
   readonly #cluster: string;
   #backups = 0;
@@ -19,11 +19,14 @@ export class Restorable {
     this.#cluster = cluster;
   }
 
-  static async start(count = 1, flags: readonly string[] = []): Promise<Restorable> {
+  static async start(count = 1, flags: readonly string[] = []): Promise<RestorableStore> {
     const members = await Members.start(count, flags);
     const { body } = await post(members.ports[0], 'cluster/member/list', { linearizable: true });
     const list = body['members'] as readonly { name: string; peerURLs: readonly string[] }[];
-    return new Restorable(members, list.map(({ name, peerURLs }) => `${name}=${peerURLs}`).join());
+    return new RestorableStore(
+      members,
+      list.map(({ name, peerURLs }) => `${name}=${peerURLs}`).join(),
+    );
   }
 
   /** Calls the first member's JSON gateway, and asserts that the call succeeds. */
@@ -43,7 +46,7 @@ export class Restorable {
     return Number((header as { readonly revision: string }).revision);
   }
 
-  async enableUsers(): Promise<void> {
+  async enableAuth(): Promise<void> {
     await this.post('auth/user/add', root);
     await this.post('auth/user/grant', { user: 'root', role: 'root' });
     await this.post('auth/enable', {});
@@ -69,8 +72,15 @@ export class Restorable {
       await members.kill(at);
       rmSync(members.directoryOf(at), { recursive: true });
       if (source === null) return;
-      const own = ['--name', `n${at}`, '--data-dir', members.directoryOf(at)];
-      const args = ['restore', source, ...own, '--initial-cluster', this.#cluster, ...flags];
+      const memberFlags = ['--name', `n${at}`, '--data-dir', members.directoryOf(at)];
+      const args = [
+        'restore',
+        source,
+        ...memberFlags,
+        '--initial-cluster',
+        this.#cluster,
+        ...flags,
+      ];
       const { status, stderr } = await run(program, args);
       assert.equal(status, 0, stderr);
     };

@@ -5,7 +5,7 @@ import { test } from 'node:test';
 import { earlierVersion, releases } from './earlier-version.ts';
 import { Members, post, program } from './members.ts';
 
-const text = (value: string): string => Buffer.from(value).toString('base64');
+const base64 = (value: string): string => Buffer.from(value).toString('base64');
 
 type Body = { readonly [name: string]: unknown };
 
@@ -24,26 +24,26 @@ async function call(port: number | undefined, path: string, request: object): Pr
  */
 async function write(port: number | undefined, round: number): Promise<void> {
   for (let from = 0; from < 1500; from += 100) {
-    const keys = Array.from({ length: 100 }, (_, at) => text(`${round}/${1000 + from + at}`));
+    const keys = Array.from({ length: 100 }, (_, at) => base64(`${round}/${1000 + from + at}`));
     await call(port, 'kv/txn', { success: keys.map((key) => ({ requestPut: { key } })) });
   }
-  const range = { key: text(`${round}/1100`), rangeEnd: text(`${round}0`) };
+  const range = { key: base64(`${round}/1100`), rangeEnd: base64(`${round}0`) };
   const { header } = await call(port, 'kv/deleterange', range);
-  const requestPut = { key: text('z'), value: text('v'.repeat(5000)) };
-  const requestDeleteRange = { key: text('z'), rangeEnd: text('\0') };
+  const requestPut = { key: base64('z'), value: base64('v'.repeat(5000)) };
+  const requestDeleteRange = { key: base64('z'), rangeEnd: base64('\0') };
   await call(port, 'kv/txn', { success: [{ requestPut }, { requestDeleteRange }] });
   if (round % 2 === 1)
     await call(port, 'kv/compaction', { revision: (header as Body)['revision'] });
 }
 
 /** Returns a field of each member's response, once the member has applied all writes. */
-function ofEach(members: Members, path: string, field: string): Promise<unknown[]> {
-  const ask = async (port: number): Promise<unknown> => {
-    await call(port, 'kv/range', { key: text('z') });
+function fieldOfEachMember(members: Members, path: string, field: string): Promise<unknown[]> {
+  const readField = async (port: number): Promise<unknown> => {
+    await call(port, 'kv/range', { key: base64('z') });
     await call(port, 'maintenance/defragment', {});
     return (await call(port, path, {}))[field];
   };
-  return Promise.all(members.ports.map(ask));
+  return Promise.all(members.ports.map(readField));
 }
 
 test('no member diverges during a rolling upgrade, and all report the same database size afterwards', async () => {
@@ -59,7 +59,7 @@ test('no member diverges during a rolling upgrade, and all report the same datab
     members.program = next;
     await members.restart(at);
     await write(members.ports[at], round++);
-    assert.equal(new Set(await ofEach(members, 'maintenance/hashkv', 'hash')).size, 1);
+    assert.equal(new Set(await fieldOfEachMember(members, 'maintenance/hashkv', 'hash')).size, 1);
   };
   await write(members.ports[0], round++);
   await restart(0, program);
@@ -68,10 +68,14 @@ test('no member diverges during a rolling upgrade, and all report the same datab
   await restart(2, earlier);
   await restart(2, program);
 
-  const { header } = await call(members.ports[0], 'kv/deleterange', { key: text('0/1000') });
+  const { header } = await call(members.ports[0], 'kv/deleterange', { key: base64('0/1000') });
   await call(members.ports[0], 'kv/compaction', { revision: (header as Body)['revision'] });
   const size = String((100 * round - 1) * (6 + 40));
-  assert.deepEqual(await ofEach(members, 'maintenance/status', 'dbSize'), [size, size, size]);
+  assert.deepEqual(await fieldOfEachMember(members, 'maintenance/status', 'dbSize'), [
+    size,
+    size,
+    size,
+  ]);
 });
 
 test('in a mixed cluster with 0.4.0, lease TTL responses carry a revision, and IPv6 zone addresses are rejected', async () => {
@@ -82,7 +86,7 @@ test('in a mixed cluster with 0.4.0, lease TTL responses carry a revision, and I
   members.program = program;
   await members.restart(0);
   const revisionOf = ({ header }: Body): unknown => (header as Body)['revision'];
-  const written = await call(members.ports[0], 'kv/put', { key: text('k'), lease: ID });
+  const written = await call(members.ports[0], 'kv/put', { key: base64('k'), lease: ID });
   const time = await call(members.ports[0], 'lease/timetolive', { ID });
   assert.deepEqual([time['grantedTTL'], revisionOf(time)], ['600', revisionOf(written)]);
 

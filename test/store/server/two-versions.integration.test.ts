@@ -5,7 +5,7 @@ import { test } from 'node:test';
 import { earlierVersion } from './earlier-version.ts';
 import { Members, post, program } from './members.ts';
 
-const text = (value: string): string => Buffer.from(value).toString('base64');
+const base64 = (value: string): string => Buffer.from(value).toString('base64');
 
 /** Sends a request to a member, retrying until it succeeds. */
 async function call(
@@ -18,8 +18,8 @@ async function call(
     const { status, body } = await post(port, path, request, token);
     // An "already exists" error counts as success, because an earlier attempt at this request may have been applied.
     if (status === 200 || /already/.test(String(body['message']))) return body;
-    const passing = /timed out|no leader|leader changed|deadline|future revision/;
-    assert.match(String(body['message']), passing, path);
+    const transient = /timed out|no leader|leader changed|deadline|future revision/;
+    assert.match(String(body['message']), transient, path);
   }
 }
 
@@ -43,15 +43,15 @@ async function metric(port: number | undefined, name: string): Promise<number> {
 }
 
 /** Sends commands of each kind to a follower, which forwards them to the leader. */
-async function command([port, other]: readonly number[]): Promise<void> {
-  const put = { key: text('a'), value: text('b') };
+async function sendAllCommandKinds([port, other]: readonly number[]): Promise<void> {
+  const put = { key: base64('a'), value: base64('b') };
   await call(port, 'kv/put', put);
   await call(port, 'kv/txn', { success: [{ requestPut: put }] });
   const { ID } = await call(port, 'lease/grant', { TTL: 100 });
   await call(port, 'kv/put', { ...put, lease: ID });
   await call(port, 'lease/keepalive', { ID });
   await call(port, 'lease/revoke', { ID });
-  await call(port, 'kv/deleterange', { key: text('a') });
+  await call(port, 'kv/deleterange', { key: base64('a') });
   await call(port, 'kv/compaction', { revision: 3 });
   await call(port, 'auth/user/add', { name: 'root', password: 'secret' });
   await call(port, 'auth/role/add', { name: 'root' });
@@ -74,22 +74,22 @@ for (const isEarlierLeader of [true, false]) {
     const members = await Members.start(3, flags, [leading, following, following]);
     const [first, ...others] = members.ports;
     await makeLeader(members.ports);
-    await command(others);
+    await sendAllCommandKinds(others);
 
     await members.kill(2);
     const running = members.ports.slice(0, 2);
     // Either running member may be leader, so both must compact their logs before the third is sure to need a snapshot.
-    const ofBoth = (name: string): Promise<number[]> =>
+    const metricOfBoth = (name: string): Promise<number[]> =>
       Promise.all(running.map((port) => metric(port, name)));
-    const next = Math.max(...(await ofBoth('raft_last_log_index'))) + 1;
-    while (Math.min(...(await ofBoth('raft_first_log_index'))) <= next) {
-      await call(others[0], 'kv/put', { key: text('c'), value: text('d') });
+    const next = Math.max(...(await metricOfBoth('raft_last_log_index'))) + 1;
+    while (Math.min(...(await metricOfBoth('raft_first_log_index'))) <= next) {
+      await call(others[0], 'kv/put', { key: base64('c'), value: base64('d') });
     }
     // The snapshot should come from the other version.
     await makeLeader(running);
     members.program = following;
     await members.restart(2);
-    await call(others[1], 'kv/range', { key: text('c') });
+    await call(others[1], 'kv/range', { key: base64('c') });
     assert.ok((await metric(others[1], 'raft_snapshots_installed_total{result="installed"}')) > 0);
 
     await members.add();

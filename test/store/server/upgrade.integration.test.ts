@@ -28,19 +28,19 @@ function idsOf({ ports }: Members): Promise<unknown[]> {
 }
 
 /** Replaces one member by another version under load, as an operator does. */
-async function change(
+async function switchVersion(
   members: Members,
   writers: Writers,
   at: number,
   version: string,
-  sign?: RegExp,
+  logPattern?: RegExp,
 ): Promise<void> {
-  await writers.grow();
+  await writers.waitForWrites();
   await members.kill(at, 'SIGTERM');
-  await writers.grow();
+  await writers.waitForWrites();
   members.program = version;
-  await members.restart(at, sign);
-  await writers.grow();
+  await members.restart(at, logPattern);
+  await writers.waitForWrites();
 }
 
 test('a rolling upgrade loses no writes', async () => {
@@ -48,16 +48,16 @@ test('a rolling upgrade loses no writes', async () => {
   const members = await Members.start(3, ['--snapshot-count', '50'], [earlier, earlier, earlier]);
   const ids = await idsOf(members);
   const writers = new Writers(members.ports);
-  await change(members, writers, 0, program);
-  await change(members, writers, 1, program);
+  await switchVersion(members, writers, 0, program);
+  await switchVersion(members, writers, 1, program);
   // Roll one member back, and upgrade it again.
-  await change(members, writers, 1, earlier);
-  await change(members, writers, 1, program);
+  await switchVersion(members, writers, 1, earlier);
+  await switchVersion(members, writers, 1, program);
   assert.ok(await haveLevel(members, earlierLevel));
-  await change(members, writers, 2, program);
+  await switchVersion(members, writers, 2, program);
   while (!(await haveLevel(members, maxSupportedLevel)));
   for (const at of [0, 1, 2]) await members.untilLogged(at, /is admitted to its cluster/);
-  await writers.end();
+  await writers.stopAndVerify();
   assert.deepEqual(await idsOf(members), ids, 'the cluster and member IDs are unchanged');
   // From now on, the earlier version is refused.
   await members.kill(2);
@@ -79,9 +79,9 @@ test('a new member that runs an older version does not become a voter, and logs 
   await members.add(/too old for the cluster/);
   // If the old member had become a voter, the cluster would lack a quorum for these writes.
   const writers = new Writers(members.ports.slice(0, 1));
-  await writers.grow();
+  await writers.waitForWrites();
   await members.kill(1);
   members.program = program;
   await members.restart(1);
-  await writers.end();
+  await writers.stopAndVerify();
 });

@@ -16,13 +16,13 @@ export class Writers {
   readonly #ports: readonly number[];
   readonly #acknowledged = new Map<string, string>();
   readonly #clients: readonly Promise<void>[];
-  readonly #mark: string;
+  readonly #valuePrefix: string;
   #isWriting = true;
 
   /** Starts two clients per member. @param valuePrefix distinguishes their values from those of earlier writers */
-  constructor(ports: readonly number[], mark = '') {
+  constructor(ports: readonly number[], valuePrefix = '') {
     this.#ports = ports;
-    this.#mark = mark;
+    this.#valuePrefix = valuePrefix;
     // Stop the writers even if the test fails.
     after(() => {
       this.#isWriting = false;
@@ -39,13 +39,13 @@ export class Writers {
     for (let number = 0; this.#isWriting; number++) {
       const connection = await GrpcClient.connect(port).catch(() => null);
       for (; connection?.isOpen && this.#isWriting; number++) {
-        const [key, value] = [`${client}/${number}`, `${this.#mark}${number}`];
+        const [key, value] = [`${client}/${number}`, `${this.#valuePrefix}${number}`];
         const request = putRequest.encode({ key, value });
-        const isDone = await connection.unary('/etcdserverpb.KV/Put', request).then(
+        const isAcknowledged = await connection.unary('/etcdserverpb.KV/Put', request).then(
           () => true,
           () => false,
         );
-        if (isDone) this.#acknowledged.set(key, value);
+        if (isAcknowledged) this.#acknowledged.set(key, value);
       }
       connection?.close();
       if (connection === null) await pause(10);
@@ -53,13 +53,13 @@ export class Writers {
   }
 
   /** Resolves when `writes` more writes were acknowledged. */
-  async grow(writes = 100): Promise<void> {
+  async waitForWrites(writes = 100): Promise<void> {
     const { size } = this.#acknowledged;
     while (this.#isWriting && this.#acknowledged.size < size + writes) await pause(5);
   }
 
   /** Stops all clients, and asserts that each member has every acknowledged write. Resolves to the store's keys. */
-  async end(): Promise<readonly KeyValue[]> {
+  async stopAndVerify(): Promise<readonly KeyValue[]> {
     this.#isWriting = false;
     await Promise.all(this.#clients);
     let newest: readonly KeyValue[] = [];

@@ -24,36 +24,36 @@ import {
   addressOf,
   stoppedClock as clock,
   freeAddresses,
-  listening,
+  listenLocally,
   openTestNode,
 } from '../../transport/tcp-helpers.ts';
 import { needsEtcd } from '../client/stores.ts';
 import { filesOf, flagsOf, type Side } from '../server/tls/settings.ts';
-import { type Case, cases, inboundCases } from './chains.ts';
+import { type ChainCase, cases, inboundCases } from './chains.ts';
 import { issueCa, leaf, pemOf, revoke, rsa } from './issuing.ts';
 
 const directory = mkdtempSync(join(tmpdir(), 'raftwright-chains-'));
 after(() => rmSync(directory, { recursive: true }));
 
-function written(name: string, contents: string | Buffer): string {
+function saveFile(name: string, contents: string | Buffer): string {
   writeFileSync(join(directory, name), contents);
   return join(directory, name);
 }
 
 const root = issueCa(null);
 const own = leaf(root);
-const pair = { certFile: written('own.crt', own.cert), keyFile: written('own.key', own.key) };
-const ca = written('ca.crt', pemOf([root, ...inboundCases.flatMap(({ trusted }) => trusted)]));
+const pair = { certFile: saveFile('own.crt', own.cert), keyFile: saveFile('own.key', own.key) };
+const ca = saveFile('ca.crt', pemOf([root, ...inboundCases.flatMap(({ trusted }) => trusted)]));
 const revoked = inboundCases.flatMap((it) => it.revoked ?? []);
-const crl = written('revoked.crl', revoke(root, revoked));
+const crl = saveFile('revoked.crl', revoke(root, revoked));
 const flags = (side: Side): string[] => [...flagsOf(side, pair, ca), `--${side}-crl-file=${crl}`];
 const settings = (side: Side) => readCertificates(filesOf(side, flags(side)));
 
 /** TLS options that send exactly this chain, however weak, and accept any peer. */
-const presenting = ({ shown }: Case) =>
+const presentChain = ({ presented }: ChainCase) =>
   ({
-    cert: pemOf(shown),
-    key: shown[0].key,
+    cert: pemOf(presented),
+    key: presented[0].key,
     ca: [],
     ciphers: 'DEFAULT:@SECLEVEL=0',
     rejectUnauthorized: false,
@@ -61,13 +61,13 @@ const presenting = ({ shown }: Case) =>
 
 /** Compares actual and expected results as lists of test case names, so that a failure shows all differences. */
 async function compare(
-  all: readonly Case[],
+  all: readonly ChainCase[],
   purpose: 'clientAuth' | 'serverAuth',
-  isAccepted: (each: Case) => Promise<boolean>,
+  isAccepted: (each: ChainCase) => Promise<boolean>,
 ): Promise<void> {
   const wrong: string[] = [];
   for (const each of all) {
-    const isRight = (await isAccepted(each)) === (each.faultOf(purpose) === null);
+    const isRight = (await isAccepted(each)) === (each.rejectionFor(purpose) === null);
     if (!isRight) wrong.push(each.name);
   }
   assert.deepEqual(wrong, []);
@@ -77,7 +77,7 @@ async function compare(
 async function compareInbound(port: number): Promise<void> {
   for (const maxVersion of ['TLSv1.3', 'TLSv1.2'] satisfies SecureVersion[]) {
     await compare(inboundCases, 'clientAuth', (each) => {
-      const socket = connect({ host: '127.0.0.1', port, ...presenting(each), maxVersion });
+      const socket = connect({ host: '127.0.0.1', port, ...presentChain(each), maxVersion });
       socket.on('error', () => {}).write('GET /version HTTP/1.0\r\n\r\n');
       return new Promise((resolve) => {
         socket.on('data', () => resolve(true)).on('close', () => resolve(false));
@@ -91,17 +91,17 @@ test('the client port accepts exactly the certificate chains that etcd accepts',
     socket.once('data', () => socket.end('welcome'));
   });
   t.after(() => server.close());
-  await compareInbound(parseAddress(addressOf(await listening(server))).port);
+  await compareInbound(parseAddress(addressOf(await listenLocally(server))).port);
 });
 
-const question = { cluster: 'test', from: 'a', clock, timeoutMs: 1 };
+const discoveryOptions = { cluster: 'test', from: 'a', clock, timeoutMs: 1 };
 
-function isAnswer(reply: DiscoveryReply, fault: RegExp | null): boolean {
-  if (reply.kind !== 'answer' && fault !== null) assert.match(reply.reason, fault);
+function wasAccepted(reply: DiscoveryReply, rejection: RegExp | null): boolean {
+  if (reply.kind !== 'answer' && rejection !== null) assert.match(reply.reason, rejection);
   return reply.kind === 'answer';
 }
 
-async function startPeer(t: TestContext, tls: ReturnType<typeof settings | typeof presenting>) {
+async function startPeer(t: TestContext, tls: ReturnType<typeof settings | typeof presentChain>) {
   const addresses = await freeAddresses('a', 'b');
   const introduction = async (): Promise<string> => 'welcome';
   const { links, network } = await openTestNode('b', addresses, { tls, clock, introduction });
@@ -112,8 +112,8 @@ async function startPeer(t: TestContext, tls: ReturnType<typeof settings | typeo
 test('the peer port accepts the same certificate chains as etcd, and sends the reason for a rejection', async (t) => {
   const { address } = await startPeer(t, settings('peer'));
   await compare(inboundCases, 'clientAuth', async (each) => {
-    const reply = await discoverMembers({ ...question, address, tls: presenting(each) });
-    return isAnswer(reply, each.faultOf('clientAuth'));
+    const reply = await discoverMembers({ ...discoveryOptions, address, tls: presentChain(each) });
+    return wasAccepted(reply, each.rejectionFor('clientAuth'));
   });
 });
 
@@ -124,26 +124,28 @@ test('a member that dials a peer accepts the same certificate chains as etcd', a
   });
   const tls = settings('peer');
   await compare(cases, 'serverAuth', async (each) => {
-    network.renewTls(presenting(each));
-    return isAnswer(
-      await discoverMembers({ ...question, address, tls }),
-      each.faultOf('serverAuth'),
+    network.renewTls(presentChain(each));
+    return wasAccepted(
+      await discoverMembers({ ...discoveryOptions, address, tls }),
+      each.rejectionFor('serverAuth'),
     );
   });
 });
 
 test('two members connect if etcd accepts both of their certificate chains', async (t) => {
   const { address, network } = await startPeer(t, settings('peer'));
-  const usable = cases.filter(({ faultOf }) => !faultOf('serverAuth') && !faultOf('clientAuth'));
-  await compare(usable, 'serverAuth', async ({ shown, trusted }) => {
-    const certFile = written('member.crt', pemOf(shown));
-    const files = { certFile, keyFile: written('member.key', shown[0].key) };
-    const member = flagsOf('peer', files, written('members.crt', pemOf(trusted)));
+  const usable = cases.filter(
+    ({ rejectionFor }) => !rejectionFor('serverAuth') && !rejectionFor('clientAuth'),
+  );
+  await compare(usable, 'serverAuth', async ({ presented, trusted }) => {
+    const certFile = saveFile('member.crt', pemOf(presented));
+    const files = { certFile, keyFile: saveFile('member.key', presented[0].key) };
+    const member = flagsOf('peer', files, saveFile('members.crt', pemOf(trusted)));
     const tls = readCertificates(filesOf('peer', member));
     network.renewTls(tls);
     const versions = [tls, { ...tls, maxVersion: 'TLSv1.2' } as const];
     const replies = await Promise.all(
-      versions.map((it) => discoverMembers({ ...question, address, tls: it })),
+      versions.map((it) => discoverMembers({ ...discoveryOptions, address, tls: it })),
     );
     return replies.every(({ kind }) => kind === 'answer');
   });
@@ -152,9 +154,9 @@ test('two members connect if etcd accepts both of their certificate chains', asy
 test('the client library accepts the servers that etcd accepts, and no others', async (t) => {
   const server = createServer((socket) => socket.on('error', () => {}).end('welcome'));
   t.after(() => server.close());
-  const { host, port } = parseAddress(addressOf(await listening(server)));
+  const { host, port } = parseAddress(addressOf(await listenLocally(server)));
   await compare(cases, 'serverAuth', (each) => {
-    server.setSecureContext(presenting(each));
+    server.setSecureContext(presentChain(each));
     const socket = connectSecurely({ host, port }, readTls({ ca: pemOf([root, ...each.trusted]) }));
     return new Promise((resolve) => {
       socket.on('data', () => resolve(true)).on('error', () => resolve(false));
@@ -195,19 +197,19 @@ deepTest(
   async (t) => {
     const front = createTcpServer();
     t.after(() => front.close());
-    const { port } = parseAddress(addressOf(await listening(front)));
-    let onCall: ((socket: Socket) => void) | undefined;
-    front.on('connection', (socket) => (onCall ? onCall(socket) : socket.destroy()));
+    const { port } = parseAddress(addressOf(await listenLocally(front)));
+    let onConnection: ((socket: Socket) => void) | undefined;
+    front.on('connection', (socket) => (onConnection ? onConnection(socket) : socket.destroy()));
     await startEtcd(t, `,other=https://127.0.0.1:${port}`);
     await compare(cases, 'serverAuth', async (each) => {
       const socket = await new Promise<Socket>((resolve) => {
-        onCall = (called) => {
-          onCall = undefined;
-          resolve(called);
+        onConnection = (inbound) => {
+          onConnection = undefined;
+          resolve(inbound);
         };
       });
       const isAccepted = await new Promise<boolean>((resolve) => {
-        createServer(presenting(each), () => resolve(true))
+        createServer(presentChain(each), () => resolve(true))
           .on('tlsClientError', () => resolve(false))
           .emit('connection', socket);
       });
@@ -218,12 +220,15 @@ deepTest(
 );
 
 test('a member or client does not send its CA, whose serial number may be in a CRL', async (t) => {
-  const list = written('collision.crl', revoke(root, [leaf(root, { serial: root.serial })]));
+  const list = saveFile('collision.crl', revoke(root, [leaf(root, { serial: root.serial })]));
   const tls = readCertificates(filesOf('peer', [...flags('peer'), `--peer-crl-file=${list}`]));
   const { address } = await startPeer(t, tls);
   const { options } = readTls({ ca: root.cert, cert: own.cert, key: own.key });
   for (const outbound of [settings('peer'), { ca: options.ca, cert: options.cert, key: own.key }]) {
-    assert.equal((await discoverMembers({ ...question, address, tls: outbound })).kind, 'answer');
+    assert.equal(
+      (await discoverMembers({ ...discoveryOptions, address, tls: outbound })).kind,
+      'answer',
+    );
   }
 });
 
@@ -232,7 +237,7 @@ test('a CA with a 1024-bit RSA key is accepted when only TLS 1.3 cipher suites a
   const { cert, key } = leaf(weak);
   const server = createServer({ cert, key }, (socket) => socket.end('welcome'));
   t.after(() => server.close());
-  const address = parseAddress(addressOf(await listening(server)));
+  const address = parseAddress(addressOf(await listenLocally(server)));
   const tls = readTls({ ca: weak.cert, ciphers: 'TLS_AES_128_GCM_SHA256' });
   assert.equal(String(await once(connectSecurely(address, tls), 'data')), 'welcome');
 });

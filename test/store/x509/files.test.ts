@@ -14,16 +14,16 @@ import { issueCa, leaf, revoke } from './issuing.ts';
 
 const [old, current] = [issueCa(null), issueCa(null)];
 
-const found = (contents: string): string[] =>
+const parsedCertificates = (contents: string): string[] =>
   certificatesIn(contents).map(({ x509 }) => String(x509));
 const commented = (text: string): string => text.replace(/^(?=.)/gm, '# ');
 
 test('a # before any line of a PEM certificate disables only that certificate', () => {
   const lines = old.cert.trimEnd().split('\n');
   const edited = lines.map((_, at) => `${lines.with(at, `#${lines[at]}`).join('\n')}\n`);
-  for (const off of [...edited, commented(old.cert)]) {
-    assert.deepEqual(found(off + current.cert + off), [current.cert]);
-    assert.equal(isTruncatedPem(current.cert + off), false);
+  for (const disabled of [...edited, commented(old.cert)]) {
+    assert.deepEqual(parsedCertificates(disabled + current.cert + disabled), [current.cert]);
+    assert.equal(isTruncatedPem(current.cert + disabled), false);
   }
 });
 
@@ -42,7 +42,7 @@ test('the first PEM private key that is not commented out is used', () => {
 
 test('byte order marks and CRLF line endings do not hide a PEM certificate', () => {
   const saved = [old, current].map(({ cert }) => `\ufeff${cert.replaceAll('\n', '\r\n')}`);
-  assert.deepEqual(found(saved.join('')), [old.cert, current.cert]);
+  assert.deepEqual(parsedCertificates(saved.join('')), [old.cert, current.cert]);
 });
 
 test('the error for a PEM file without a certificate explains the likely cause', () => {
@@ -72,7 +72,8 @@ test('a PEM revocation list can be commented out with #, but is never silently s
   );
   const countIn = (contents: string): number => revokedIn(Buffer.from(contents)).size;
   assert.equal(countIn(first + second), 2);
-  for (const off of [`# ${first}`, commented(first)]) assert.equal(countIn(off + second), 1);
+  for (const disabled of [`# ${first}`, commented(first)])
+    assert.equal(countIn(disabled + second), 1);
   for (const broken of [` ${first}`, first.slice(0, -60), first.replace('\n', '\n?')]) {
     assert.throws(() => countIn(second + broken), /not a complete revocation list/);
   }

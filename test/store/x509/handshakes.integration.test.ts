@@ -29,20 +29,23 @@ after(() => rmSync(directory, { recursive: true }));
 const paths = { go: join(directory, 'go'), member: join(directory, 'member') };
 
 /** Writes the PEM files for one end of the connection, and returns their paths. */
-function written(side: string, files: Files): { readonly [file: string]: string } {
+function saveFiles(side: string, files: Files): { readonly [file: string]: string } {
   const pathOf = (file: string): string => join(directory, `${side}.${file}`);
   for (const [file, contents] of Object.entries(files)) writeFileSync(pathOf(file), contents);
   return Object.fromEntries(Object.keys(files).map((file) => [file, pathOf(file)]));
 }
 
-function settingsOf(side: Side, { cert = '', key = '', ca, crl = '' }: ReturnType<typeof written>) {
+function settingsOf(
+  side: Side,
+  { cert = '', key = '', ca, crl = '' }: ReturnType<typeof saveFiles>,
+) {
   const flags = flagsOf(side, { certFile: cert, keyFile: key }, ca);
   const checks = [`--${side}-crl-file=${crl}`, '--peer-skip-client-san-verification=false'];
   return readCertificates(filesOf(side, [...flags, ...checks]));
 }
 
 /** Waits for the outcome of a connection. Resolves to `ok`, or to a description of the failure. */
-function greeting(socket: Socket): Promise<string> {
+function connectionOutcome(socket: Socket): Promise<string> {
   return new Promise((resolve) => {
     socket.once('data', () => resolve('ok')).once('close', () => resolve('closed'));
     socket.on('error', (error) => resolve(String(error)));
@@ -50,13 +53,13 @@ function greeting(socket: Socket): Promise<string> {
 }
 
 /** Starts the Go program in test/support/etcd/handshake. */
-function startGo(): (order: object) => Promise<string> {
+function startGo(): (command: object) => Promise<string> {
   const child = spawn('handshake', { stdio: ['pipe', 'pipe', 'inherit'] });
   after(() => child.stdin.end());
-  const answers = createInterface({ input: child.stdout })[Symbol.asyncIterator]();
-  return async (order) => {
-    child.stdin.write(`${JSON.stringify(order)}\n`);
-    const { done, value } = await answers.next();
+  const responses = createInterface({ input: child.stdout })[Symbol.asyncIterator]();
+  return async (command) => {
+    child.stdin.write(`${JSON.stringify(command)}\n`);
+    const { done, value } = await responses.next();
     assert.ok(!done);
     return value;
   };
@@ -64,7 +67,7 @@ function startGo(): (order: object) => Promise<string> {
 
 /** Returns the handshake outcome for each combination of client and server implementation. */
 async function outcomesOf(go: ReturnType<typeof startGo>, { host, ...files }: Handshake) {
-  const [server, client] = [written('server', files.server), written('client', files.client)];
+  const [server, client] = [saveFiles('server', files.server), saveFiles('client', files.client)];
   let port: SecureServer | undefined;
   const startMember = async (): Promise<string> => {
     const greet = (socket: Socket) => socket.on('error', () => {}).end('welcome');
@@ -76,21 +79,21 @@ async function outcomesOf(go: ReturnType<typeof startGo>, { host, ...files }: Ha
     go: await go({ verb: 'listen', path: paths.go, ...server }),
     member: await startMember().catch(String),
   };
-  const callers = {
+  const dialers = {
     go: (path: string) => go({ verb: 'call', path, host, ...client }),
     client: async (path: string) =>
-      greeting(connectSecurely({ host, port: 0, path }, readTls(files.client))),
+      connectionOutcome(connectSecurely({ host, port: 0, path }, readTls(files.client))),
     async member(path: string) {
       const address = { host, port: 0, path, isPlain: false };
-      return greeting(connectTo(address, settingsOf('peer', client), () => {}));
+      return connectionOutcome(connectTo(address, settingsOf('peer', client), () => {}));
     },
   };
   const outcomes: { [pair: string]: string } = {};
-  for (const called of ['go', 'member'] as const) {
-    for (const [caller, call] of Object.entries(callers)) {
-      const start = starts[called];
-      outcomes[`${caller} calls ${called}`] =
-        start === 'ok' ? await call(paths[called]).catch(String) : start;
+  for (const listener of ['go', 'member'] as const) {
+    for (const [dialer, call] of Object.entries(dialers)) {
+      const start = starts[listener];
+      outcomes[`${dialer} calls ${listener}`] =
+        start === 'ok' ? await call(paths[listener]).catch(String) : start;
     }
   }
   if (port) await once(port.close(), 'close');
@@ -100,15 +103,15 @@ async function outcomesOf(go: ReturnType<typeof startGo>, { host, ...files }: Ha
 const first = Number(process.env['HANDSHAKE_SEED'] ?? 1);
 const count = isDeep ? 400 : 150;
 
-for (const drawn of ['server', 'client'] as const) {
+for (const randomSide of ['server', 'client'] as const) {
   test(
-    `random ${drawn} certificate files give the same handshake result as in etcd`,
+    `random ${randomSide} certificate files give the same handshake result as in etcd`,
     needsEtcd,
     async () => {
       const go = startGo();
       let accepted = 0;
       for (let seed = first; seed < first + count; seed++) {
-        const handshake = randomHandshake(new Rng(seed), drawn);
+        const handshake = randomHandshake(new Rng(seed), randomSide);
         const outcomes = await outcomesOf(go, handshake);
         const good = Object.values(outcomes).filter((it) => it === 'ok').length;
         const details = inspect({ seed, host: handshake.host, outcomes });

@@ -17,8 +17,8 @@ export function der(tag: number, ...parts: readonly (Buffer | string)[]): Buffer
 }
 
 export const sequence = (...parts: readonly Buffer[]): Buffer => der(0x30, ...parts);
-export const small = (number: number, tag = 0x02): Buffer => der(tag, Buffer.of(number));
-const yes = small(0xff, 0x01);
+export const oneByte = (number: number, tag = 0x02): Buffer => der(tag, Buffer.of(number));
+const derTrue = oneByte(0xff, 0x01);
 
 export function identifier(text: string): Buffer {
   const [first = 0n, second = 0n, ...rest] = text.split('.').map(BigInt);
@@ -57,11 +57,11 @@ const purposes = {
 const bits = (byte: number): Buffer => der(0x03, Buffer.of(0, byte));
 
 export const has = {
-  authority: (pathLength?: number): Extension => ({
+  ca: (pathLength?: number): Extension => ({
     id: '2.5.29.19',
-    value: sequence(yes, ...(pathLength === undefined ? [] : [small(pathLength)])),
+    value: sequence(derTrue, ...(pathLength === undefined ? [] : [oneByte(pathLength)])),
   }),
-  noAuthority: (): Extension => ({ id: '2.5.29.19', value: sequence() }),
+  notCa: (): Extension => ({ id: '2.5.29.19', value: sequence() }),
   usage: (...names: readonly (keyof typeof usages)[]): Extension => ({
     id: '2.5.29.15',
     value: bits(names.reduce((all, name) => all | usages[name], 0)),
@@ -88,7 +88,7 @@ export const has = {
   issuerKeyId: (id: string): Extension => ({ id: '2.5.29.35', value: sequence(der(0x80, id)) }),
   issuerSerial: (serial: number): Extension => ({
     id: '2.5.29.35',
-    value: sequence(small(serial, 0x82)),
+    value: sequence(oneByte(serial, 0x82)),
   }),
   policies: (...ids: readonly string[]): Extension => ({
     id: '2.5.29.32',
@@ -98,7 +98,7 @@ export const has = {
     id: '2.5.29.33',
     value: sequence(sequence(identifier(from), identifier(to))),
   }),
-  demandsPolicy: (): Extension => ({ id: '2.5.29.36', value: sequence(small(0, 0x80)) }),
+  requireExplicitPolicy: (): Extension => ({ id: '2.5.29.36', value: sequence(oneByte(0, 0x80)) }),
   unknown: (id = '1.2.3.4'): Extension => ({ id, value: sequence() }),
 };
 
@@ -137,7 +137,7 @@ export interface CertificateSpec {
   readonly edit?: (signed: Buffer) => Buffer;
 }
 
-export interface Issued {
+export interface IssuedCertificate {
   readonly subject: Buffer;
   readonly keys: Keys;
   readonly serial: Buffer;
@@ -150,14 +150,14 @@ function algorithmOf(key: KeyObject, { hash = 'sha256', saltBytes }: Certificate
   if (saltBytes !== undefined) {
     const sha256 = sequence(identifier('2.16.840.1.101.3.4.2.1'));
     const mask = sequence(identifier('1.2.840.113549.1.1.8'), sha256);
-    const parameters = [sha256, mask, small(saltBytes)].map((it, at) => der(0xa0 + at, it));
+    const parameters = [sha256, mask, oneByte(saltBytes)].map((it, at) => der(0xa0 + at, it));
     return sequence(identifier('1.2.840.113549.1.1.10'), sequence(...parameters));
   }
-  const ofRsa = { sha1: 5, sha224: 14, sha256: 11, sha512: 13 }[hash];
-  const ofCurve = { sha1: '1', sha224: '3.1', sha256: '3.2', sha512: '3.4' }[hash];
+  const rsaSuffix = { sha1: 5, sha224: 14, sha256: 11, sha512: 13 }[hash];
+  const ecdsaSuffix = { sha1: '1', sha224: '3.1', sha256: '3.2', sha512: '3.4' }[hash];
   const type = key.asymmetricKeyType;
-  if (type === 'rsa') return sequence(identifier(`1.2.840.113549.1.1.${ofRsa}`), der(0x05));
-  if (type === 'ec') return sequence(identifier(`1.2.840.10045.4.${ofCurve}`));
+  if (type === 'rsa') return sequence(identifier(`1.2.840.113549.1.1.${rsaSuffix}`), der(0x05));
+  if (type === 'ec') return sequence(identifier(`1.2.840.10045.4.${ecdsaSuffix}`));
   return sequence(identifier(type === 'ed448' ? '1.3.101.113' : '1.3.101.112'));
 }
 
@@ -177,7 +177,10 @@ function signed(contents: Buffer, key: KeyObject, spec: CertificateSpec): Buffer
 let count = 0;
 
 /** @param issuer null for a self-signed certificate */
-export function issue(issuer: Issued | null, spec: CertificateSpec = {}): Issued {
+export function issue(
+  issuer: IssuedCertificate | null,
+  spec: CertificateSpec = {},
+): IssuedCertificate {
   const name = `number ${++count}`;
   const {
     subject = sequence(commonName(name)),
@@ -189,10 +192,10 @@ export function issue(issuer: Issued | null, spec: CertificateSpec = {}): Issued
   } = spec;
   const { privateKey } = issuer?.keys ?? keys;
   const extensions = [...new Map(spec.extensions?.map((it) => [it.id, it])).values()].map((it) =>
-    sequence(identifier(it.id), ...(it.isCritical ? [yes] : []), der(0x04, it.value)),
+    sequence(identifier(it.id), ...(it.isCritical ? [derTrue] : []), der(0x04, it.value)),
   );
   const contents = sequence(
-    ...(version > 1 ? [der(0xa0, small(version - 1))] : []),
+    ...(version > 1 ? [der(0xa0, oneByte(version - 1))] : []),
     serial,
     algorithmOf(privateKey, spec),
     spec.issuerName ?? issuer?.subject ?? subject,
@@ -208,23 +211,34 @@ export function issue(issuer: Issued | null, spec: CertificateSpec = {}): Issued
   return { subject, keys, serial, cert, key };
 }
 
-export const issueCa = (issuer: Issued | null, spec: CertificateSpec = {}): Issued =>
-  issue(issuer, { ...spec, extensions: [has.authority(), ...(spec.extensions ?? [])] });
+export const issueCa = (
+  issuer: IssuedCertificate | null,
+  spec: CertificateSpec = {},
+): IssuedCertificate =>
+  issue(issuer, { ...spec, extensions: [has.ca(), ...(spec.extensions ?? [])] });
 
 /** Issues a leaf certificate for 127.0.0.1. */
-export const leaf = (issuer: Issued | null, spec: CertificateSpec = {}): Issued =>
+export const leaf = (
+  issuer: IssuedCertificate | null,
+  spec: CertificateSpec = {},
+): IssuedCertificate =>
   issue(issuer, {
     ...spec,
     extensions: [has.names(address(127, 0, 0, 1)), ...(spec.extensions ?? [])],
   });
 
 /** A revocation list, as DER. It expires after `days`, if they are given. */
-export function revoke(issuer: Issued, revoked: readonly Issued[], days?: number): Buffer {
+export function revoke(
+  issuer: IssuedCertificate,
+  revoked: readonly IssuedCertificate[],
+  days?: number,
+): Buffer {
   const { privateKey } = issuer.keys;
   const entries = sequence(...revoked.map(({ serial }) => sequence(serial, time(-1))));
-  const head = [small(1), algorithmOf(privateKey, {}), issuer.subject, time(-1)];
+  const head = [oneByte(1), algorithmOf(privateKey, {}), issuer.subject, time(-1)];
   if (days !== undefined) head.push(time(days));
   return signed(sequence(...head, entries), privateKey, {});
 }
 
-export const pemOf = (all: readonly Issued[]): string => all.map(({ cert }) => cert).join('');
+export const pemOf = (all: readonly IssuedCertificate[]): string =>
+  all.map(({ cert }) => cert).join('');

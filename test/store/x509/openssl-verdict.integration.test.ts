@@ -19,7 +19,7 @@ import {
   addressOf,
   stoppedClock as clock,
   freeAddresses,
-  listening,
+  listenLocally,
   openTestNode,
 } from '../../transport/tcp-helpers.ts';
 import { filesOf, flagsOf, type Side } from '../server/tls/settings.ts';
@@ -31,7 +31,7 @@ import {
   der,
   has,
   host,
-  type Issued,
+  type IssuedCertificate,
   issueCa,
   leaf,
   pemOf,
@@ -41,13 +41,13 @@ import {
 const directory = mkdtempSync(join(tmpdir(), 'raftwright-accept-all-'));
 after(() => rmSync(directory, { recursive: true }));
 
-function written(name: string, contents: string): string {
+function saveFile(name: string, contents: string): string {
   writeFileSync(join(directory, name), contents);
   return join(directory, name);
 }
 
 cpSync(repositoryFile('dist/src'), directory, { recursive: true });
-written('package.json', '{ "type": "module" }');
+saveFile('package.json', '{ "type": "module" }');
 // The stub verifier ends its chain at a trusted CA with the issuer's name, if any, so that the chain looks valid.
 appendFileSync(
   join(directory, 'store/x509/verify.js'),
@@ -65,17 +65,20 @@ const root = issueCa(null);
 const intermediate = issueCa(issueCa(null));
 const ca = pemOf([root, intermediate]);
 const own = leaf(root);
-const pair = { certFile: written('own.crt', own.cert), keyFile: written('own.key', own.key) };
-const caFile = written('ca.crt', ca);
+const pair = { certFile: saveFile('own.crt', own.cert), keyFile: saveFile('own.key', own.key) };
+const caFile = saveFile('ca.crt', ca);
 const settings = (side: Side) => readCertificates(filesOf(side, flagsOf(side, pair, caFile)));
 
-type Chain = readonly [Issued, ...Issued[]];
+type Chain = readonly [IssuedCertificate, ...IssuedCertificate[]];
 
-const below = (issuer: Issued, order: CertificateSpec): Chain => [leaf(issuer, order), issuer];
+const below = (issuer: IssuedCertificate, spec: CertificateSpec): Chain => [
+  leaf(issuer, spec),
+  issuer,
+];
 const expired: CertificateSpec = { days: [-9, -1] };
 
 /** Issues a chain from a CA, or a self-signed one. `spec` applies to its top certificate. */
-type Shape = (issuer: Issued | null, order?: CertificateSpec) => Chain;
+type Shape = (issuer: IssuedCertificate | null, spec?: CertificateSpec) => Chain;
 
 const onlySubject = has.constraints([der(0xa4, sequence(commonName('other')))]);
 
@@ -83,13 +86,13 @@ const onlySubject = has.constraints([der(0xa4, sequence(commonName('other')))]);
  * The kinds of chains to test. All but the first cause an OpenSSL error that is tolerated for compatibility with etcd.
  */
 const shapes: { readonly [name: string]: Shape } = {
-  plain: (issuer, order) => [leaf(issuer, order)],
-  nsCertType: (issuer, order) => [leaf(issuer, { ...order, extensions: [has.nsCertType(0x20)] })],
-  'wrong issuer serial': (issuer, order) => [
-    leaf(issuer, { ...order, extensions: [has.issuerSerial(5)] }),
+  plain: (issuer, spec) => [leaf(issuer, spec)],
+  nsCertType: (issuer, spec) => [leaf(issuer, { ...spec, extensions: [has.nsCertType(0x20)] })],
+  'wrong issuer serial': (issuer, spec) => [
+    leaf(issuer, { ...spec, extensions: [has.issuerSerial(5)] }),
   ],
-  'subject constraint': (issuer, order) =>
-    below(issueCa(issuer, { ...order, extensions: [onlySubject] }), {}),
+  'subject constraint': (issuer, spec) =>
+    below(issueCa(issuer, { ...spec, extensions: [onlySubject] }), {}),
 };
 
 const valid = new Map<string, Chain>();
@@ -102,8 +105,8 @@ for (const [name, shape] of Object.entries(shapes)) {
   for (const [kind, trusted] of Object.entries({ root, intermediate })) {
     const title = `${name}, trusted ${kind}`;
     const forged = issueCa(null, { subject: trusted.subject });
-    const via = (issuer: Issued): Chain => [...shape(issuer), issuer];
-    const last = issueCa(trusted, { extensions: [has.authority(0)] });
+    const via = (issuer: IssuedCertificate): Chain => [...shape(issuer), issuer];
+    const last = issueCa(trusted, { extensions: [has.ca(0)] });
     valid.set(title, shape(trusted));
     invalid.set(`${title}, expired`, shape(trusted, expired));
     invalid.set(`${title}, not valid yet`, shape(trusted, { days: [1, 9] }));
@@ -142,9 +145,9 @@ async function assertVerdicts(
   }
 }
 
-const greet = (socket: Socket) => socket.on('error', () => {}).end('welcome');
+const sendWelcome = (socket: Socket) => socket.on('error', () => {}).end('welcome');
 
-function isGreeted(socket: Socket): Promise<boolean> {
+function receivesData(socket: Socket): Promise<boolean> {
   return new Promise((resolve) => {
     socket.on('error', () => {});
     socket.on('data', () => resolve(true));
@@ -154,12 +157,12 @@ function isGreeted(socket: Socket): Promise<boolean> {
 
 async function listen(t: TestContext, server: Server) {
   t.after(() => server.close());
-  return parseAddress(addressOf(await listening(server)));
+  return parseAddress(addressOf(await listenLocally(server)));
 }
 
 test('the client port rejects untrusted certificates even if the built-in verifier wrongly accepts them', async (t) => {
-  const address = await listen(t, new SecureServer(settings('client'), undefined, greet));
-  await assertVerdicts((peer) => isGreeted(connect({ ...address, ...peer })));
+  const address = await listen(t, new SecureServer(settings('client'), undefined, sendWelcome));
+  await assertVerdicts((peer) => receivesData(connect({ ...address, ...peer })));
 });
 
 test('the peer port rejects untrusted certificates even if the built-in verifier wrongly accepts them', async (t) => {
@@ -172,28 +175,28 @@ test('the peer port rejects untrusted certificates even if the built-in verifier
   });
   t.after(() => links.close());
   const address = parseAddress(addresses['b'] ?? '');
-  const question = { cluster: 'test', from: 'a', clock, timeoutMs: 1, address };
+  const discoveryOptions = { cluster: 'test', from: 'a', clock, timeoutMs: 1, address };
   await assertVerdicts(
-    async (tls) => (await discoverMembers({ ...question, tls })).kind === 'answer',
+    async (tls) => (await discoverMembers({ ...discoveryOptions, tls })).kind === 'answer',
   );
 });
 
 test('a member dialing a peer rejects untrusted certificates even if the built-in verifier wrongly accepts them', async (t) => {
-  const server = createServer(greet);
+  const server = createServer(sendWelcome);
   const address = await listen(t, server);
   const tls = settings('peer');
   await assertVerdicts((peer) => {
     server.setSecureContext(peer);
-    return isGreeted(connectTo(address, tls, () => {}));
+    return receivesData(connectTo(address, tls, () => {}));
   });
 });
 
 test('the client rejects untrusted certificates even if the built-in verifier wrongly accepts them', async (t) => {
-  const server = createServer(greet);
+  const server = createServer(sendWelcome);
   const address = await listen(t, server);
   const tls = readTls({ ca });
   await assertVerdicts((peer) => {
     server.setSecureContext(peer);
-    return isGreeted(connectSecurely(address, tls));
+    return receivesData(connectSecurely(address, tls));
   });
 });

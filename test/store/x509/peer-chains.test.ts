@@ -9,10 +9,10 @@ import {
   verify,
 } from '../../../src/store/x509/index.ts';
 import { PeerChains } from '../../../src/store/x509/peer-chains.ts';
-import { der, type Issued, issueCa, leaf } from './issuing.ts';
+import { der, type IssuedCertificate, issueCa, leaf } from './issuing.ts';
 
 const root = issueCa(null);
-const between = issueCa(root);
+const intermediate = issueCa(root);
 const verifyOptions = { caCertificates: certificatesIn(root.cert), purpose: 'clientAuth' } as const;
 const check = (chain: Chain): VerifyFailure | null =>
   verify(chain, { ...verifyOptions, nowMs: Date.now() }).fault;
@@ -20,20 +20,20 @@ const check = (chain: Chain): VerifyFailure | null =>
 /** Creates fake TLS sockets. With `isLeaking`, they mimic a Node.js version that leaks intermediate certificates. */
 function fakeSockets(isLeaking: boolean) {
   const chains = new PeerChains(100_000);
-  const counts = { lost: 0 };
-  const linked = ([first, ...rest]: readonly Issued[]): object | undefined =>
+  const counts = { leaked: 0 };
+  const linked = ([first, ...rest]: readonly IssuedCertificate[]): object | undefined =>
     first &&
     Object.defineProperty(new X509Certificate(first.cert), 'issuerCertificate', {
       value: linked(rest),
     });
   /** @param path the number of certificates that OpenSSL can link */
-  const call = (all: readonly Issued[], path = all.length): string | null => {
+  const call = (all: readonly IssuedCertificate[], path = all.length): string | null => {
     let kept = all;
     const socket = {
       getPeerCertificate: () => linked(kept.slice(0, path)) ?? {},
       getPeerX509Certificate() {
         const chain = linked(kept);
-        if (isLeaking) counts.lost += kept.slice(1).length;
+        if (isLeaking) counts.leaked += kept.slice(1).length;
         if (isLeaking) kept = kept.slice(0, 1);
         return chain;
       },
@@ -45,18 +45,18 @@ function fakeSockets(isLeaking: boolean) {
 
 test('clients cannot make Node.js leak unbounded memory through certificate chains', () => {
   const { call, counts } = fakeSockets(true);
-  const stranger = issueCa(null);
-  const unusual = (): Issued[] => [leaf(between), stranger, between];
-  const [usual, early, late] = [leaf(between), unusual(), unusual()];
+  const unknownCa = issueCa(null);
+  const unusual = (): IssuedCertificate[] => [leaf(intermediate), unknownCa, intermediate];
+  const [usual, early, late] = [leaf(intermediate), unusual(), unusual()];
   assert.equal(call(early, 1), null);
-  for (let round = 0; round < 30; round++) assert.equal(call([usual, between]), null);
+  for (let round = 0; round < 30; round++) assert.equal(call([usual, intermediate]), null);
   for (let round = 0; round < 30; round++) assert.equal(call(late, 1), null);
-  assert.ok(counts.lost < 10, 'accepted clients stop leaking memory');
+  assert.ok(counts.leaked < 10, 'accepted clients stop leaking memory');
   for (let round = 0; round < 30; round++) {
-    assert.match(String(call([leaf(stranger), stranger])), /is not trusted/);
+    assert.match(String(call([leaf(unknownCa), unknownCa])), /is not trusted/);
   }
-  assert.ok(counts.lost < 25, 'rejected clients stop leaking memory');
-  assert.equal(call([leaf(between), between]), null);
+  assert.ok(counts.leaked < 25, 'rejected clients stop leaking memory');
+  assert.equal(call([leaf(intermediate), intermediate]), null);
   for (const known of [early, late]) assert.equal(call(known, 1), null);
   assert.match(String(call(unusual(), 1)), /not trusted.*restart/);
   assert.equal(call([]), 'is missing');
@@ -64,7 +64,8 @@ test('clients cannot make Node.js leak unbounded memory through certificate chai
 
 test('the whole peer certificate chain is always read on a Node.js version that does not leak', () => {
   const { call } = fakeSockets(false);
-  for (let round = 0; round < 30; round++) assert.equal(call([leaf(between), between], 1), null);
+  for (let round = 0; round < 30; round++)
+    assert.equal(call([leaf(intermediate), intermediate], 1), null);
 });
 
 test("a certificate that embeds another's PEM in an extension cannot impersonate it", () => {
@@ -74,6 +75,6 @@ test("a certificate that embeds another's PEM in an extension cannot impersonate
   // Repeat, because the way in which chains are read depends on how much memory has leaked.
   for (let round = 0; round < 30; round++) {
     assert.notEqual(call([forged]), null);
-    call([leaf(between), between]);
+    call([leaf(intermediate), intermediate]);
   }
 });

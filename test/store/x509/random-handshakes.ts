@@ -9,7 +9,7 @@ import {
   type Extension,
   has,
   host,
-  type Issued,
+  type IssuedCertificate,
   issue,
   issueCa,
   leaf,
@@ -123,7 +123,7 @@ const plain = leaf(plainRoot);
 const unrelatedCa = issueCa(null);
 
 function randomSpec(rng: Rng, extensions: readonly Extension[]): CertificateSpec {
-  const odd = [
+  const unusualExtensions = [
     has.purposes('server'),
     has.purposes('client'),
     has.purposes('any'),
@@ -133,51 +133,54 @@ function randomSpec(rng: Rng, extensions: readonly Extension[]): CertificateSpec
     critical(has.unknown()),
   ];
   return {
-    extensions: [...extensions, ...(rng.chance(0.15) ? [rng.pick(odd)] : [])],
+    extensions: [...extensions, ...(rng.chance(0.15) ? [rng.pick(unusualExtensions)] : [])],
     ...(rng.chance(0.02) && { days: [-9, -1] }),
   };
 }
 
-function randomCa(rng: Rng, issuer: Issued | null): Issued {
+function randomCa(rng: Rng, issuer: IssuedCertificate | null): IssuedCertificate {
   const some = rng.times(1 + rng.below(2), () => rng.pick(constraints));
-  const limits = [has.constraints(some), has.constraints([], some), has.authority(rng.below(2))];
-  const order = randomSpec(rng, rng.chance(0.35) ? [rng.pick(limits)] : []);
-  return issueCa(issuer, { ...order, hash: rng.chance(0.03) ? 'sha1' : 'sha256' });
+  const limits = [has.constraints(some), has.constraints([], some), has.ca(rng.below(2))];
+  const spec = randomSpec(rng, rng.chance(0.35) ? [rng.pick(limits)] : []);
+  return issueCa(issuer, { ...spec, hash: rng.chance(0.03) ? 'sha1' : 'sha256' });
 }
 
 /**
  * Generates the files for a handshake. `randomSide` gets a random chain, and the other side an ordinary certificate.
  */
-export function randomHandshake(rng: Rng, drawn: 'server' | 'client'): Handshake {
+export function randomHandshake(rng: Rng, randomSide: 'server' | 'client'): Handshake {
   const fileOf = (blocks: readonly string[]): string =>
     blocks.map((block) => (rng.chance(0.12) ? rng.pick(edits)(block) : block)).join('');
-  const certsOf = (all: readonly Issued[]): string[] => all.map(({ cert }) => cert);
+  const certsOf = (all: readonly IssuedCertificate[]): string[] => all.map(({ cert }) => cert);
   const maybe = <Item>(probability: number, item: Item): Item[] =>
     rng.chance(probability) ? [item] : [];
 
   const root = randomCa(rng, null);
-  const between: Issued[] = [];
-  for (let left = rng.below(3); left > 0; left--)
-    between.unshift(randomCa(rng, between[0] ?? root));
-  const [dialledHost, ...fitting] = rng.pick(targets);
+  const intermediates: IssuedCertificate[] = [];
+  for (let remaining = rng.below(3); remaining > 0; remaining--)
+    intermediates.unshift(randomCa(rng, intermediates[0] ?? root));
+  const [dialledHost, ...matching] = rng.pick(targets);
   const names = [
-    ...maybe(0.85, rng.pick(fitting)),
+    ...maybe(0.85, rng.pick(matching)),
     ...maybe(0.3, host(rng.pick([...hosts, ...patterns]))),
   ];
-  const own = issue(between[0] ?? root, {
+  const endEntity = issue(intermediates[0] ?? root, {
     ...randomSpec(rng, names.length > 0 ? [has.names(...names)] : []),
     subject: sequence(commonName(dialledHost)),
   });
-  const further = [...between, ...maybe(0.2, root), ...maybe(0.1, unrelatedCa)];
-  if (rng.chance(0.2)) further.reverse();
-  const trusted = rng.chance(0.8) ? root : rng.pick([own, ...between]);
+  const extraCertificates = [...intermediates, ...maybe(0.2, root), ...maybe(0.1, unrelatedCa)];
+  if (rng.chance(0.2)) extraCertificates.reverse();
+  const trusted = rng.chance(0.8) ? root : rng.pick([endEntity, ...intermediates]);
   const isOneFile = rng.chance(0.2);
-  const cert = fileOf([...certsOf([own, ...further]), ...(isOneFile ? [own.key] : [])]);
-  const presenter = { cert, key: isOneFile ? cert : fileOf([own.key]), ca: plainRoot.cert };
+  const cert = fileOf([
+    ...certsOf([endEntity, ...extraCertificates]),
+    ...(isOneFile ? [endEntity.key] : []),
+  ]);
+  const presenter = { cert, key: isOneFile ? cert : fileOf([endEntity.key]), ca: plainRoot.cert };
   const ca = fileOf(certsOf([...maybe(0.5, unrelatedCa), trusted, ...maybe(0.5, plainRoot)]));
   const verifier = { cert: plain.cert, key: plain.key, ca };
-  if (drawn === 'server') return { server: presenter, client: verifier, host: dialledHost };
+  if (randomSide === 'server') return { server: presenter, client: verifier, host: dialledHost };
   // etcd applies a CRL only to inbound connections.
-  const crl = revoke(root, [plain, ...maybe(0.15, rng.pick([own, ...between]))]);
+  const crl = revoke(root, [plain, ...maybe(0.15, rng.pick([endEntity, ...intermediates]))]);
   return { server: { ...verifier, crl }, client: presenter, host: '127.0.0.1' };
 }

@@ -73,7 +73,7 @@ export class Chromium {
     this.#process = process;
     this.#profile = profile;
     const output = process.stdio[4] as Readable;
-    output.setEncoding('utf8').on('data', (text: string) => this.#take(text));
+    output.setEncoding('utf8').on('data', (text: string) => this.#onData(text));
   }
 
   static launch(): Chromium {
@@ -118,7 +118,7 @@ export class Chromium {
     const id = this.#nextId++;
     const input = this.#process.stdio[3] as Writable;
     input.write(`${JSON.stringify({ id, method, params, sessionId })}\0`);
-    return within(method, (resolve, reject) => {
+    return withTimeout(method, (resolve, reject) => {
       this.#waiting.set(id, ({ result, error }) => {
         if (error === undefined) resolve(result ?? {});
         else reject(new Error(`${method}: ${error.message}`));
@@ -126,13 +126,13 @@ export class Chromium {
     });
   }
 
-  #take(text: string): void {
+  #onData(text: string): void {
     const messages = (this.#received + text).split('\0');
     this.#received = messages.pop() ?? '';
     for (const message of messages) {
       const reply = JSON.parse(message) as Reply;
       if (reply.id === undefined) {
-        this.#pages.get(reply.sessionId ?? '')?.note(reply.method ?? '', reply.params ?? {});
+        this.#pages.get(reply.sessionId ?? '')?.handleEvent(reply.method ?? '', reply.params ?? {});
       } else {
         this.#waiting.get(reply.id)?.(reply);
         this.#waiting.delete(reply.id);
@@ -149,7 +149,7 @@ export class Chromium {
 }
 
 /** Adds a timeout to a wait for the browser, so that a test fails with a description of what it was waiting for. */
-function within<T>(
+function withTimeout<T>(
   what: string,
   start: (resolve: (value: T) => void, reject: (error: Error) => void) => void,
 ): Promise<T> {
@@ -172,7 +172,7 @@ function within<T>(
 }
 
 /** Returns false if a command failed because the page navigated away. Rethrows any other error. */
-function falseIfGone(error: Error): false {
+function falseIfNavigated(error: Error): false {
   if (/navigated|context was destroyed/.test(error.message)) return false;
   throw error;
 }
@@ -211,12 +211,12 @@ export class Page {
 
   /** Resolves at the next occurrence of a protocol event. */
   waitForEvent(method: string): Promise<void> {
-    return within(method, (resolve) => {
+    return withTimeout(method, (resolve) => {
       this.#listeners.set(method, [...(this.#listeners.get(method) ?? []), resolve]);
     });
   }
 
-  note(method: string, params: Record<string, unknown>): void {
+  handleEvent(method: string, params: Record<string, unknown>): void {
     if (method === 'Runtime.exceptionThrown') this.errors.push(JSON.stringify(params));
     if (method === 'Runtime.consoleAPICalled' && params['type'] === 'error') {
       this.errors.push(JSON.stringify(params['args']));
@@ -248,8 +248,8 @@ export class Page {
   async until(expression: string | (() => string)): Promise<void> {
     const now = typeof expression === 'string' ? () => expression : expression;
     for (let waitedMs = 0; waitedMs < pageTimeoutMs; waitedMs += 20) {
-      const answer = this.evaluate<boolean>(`Boolean(${now()})`);
-      if (await answer.catch(falseIfGone)) return;
+      const result = this.evaluate<boolean>(`Boolean(${now()})`);
+      if (await result.catch(falseIfNavigated)) return;
       await new Promise((resolve) => setTimeout(resolve, 20));
     }
     assert.fail(`timed out waiting for: ${now()}`);

@@ -27,7 +27,7 @@ console.log(`opened in ${openMs.toFixed(0)} ms; loaded after ${scriptMs.toFixed(
 await page.send('Performance.enable', { timeDomain: 'threadTicks' });
 
 /** The CPU time of the page's main thread, in milliseconds. Unlike elapsed time, it is unaffected by other load. */
-async function computedMs(): Promise<number> {
+async function mainThreadCpuMs(): Promise<number> {
   const { metrics } = await page.send('Performance.getMetrics');
   const all = metrics as readonly { readonly name: string; readonly value: number }[];
   return 1000 * (all.find(({ name }) => name === 'TaskDuration')?.value ?? 0);
@@ -56,7 +56,7 @@ const measure = `async (part, move) => {
   return { draw: say(drawMs), apart: say(apartMs), arrows, dense };
 }`;
 
-interface Spread {
+interface Percentiles {
   readonly median: number;
   readonly p95: number;
   readonly worst: number;
@@ -64,15 +64,15 @@ interface Spread {
 
 for (const part of [1, 0.3, 0.1, 0.03, 0.01, 0.001]) {
   for (const move of ['pan', 'zoom']) {
-    const beforeMs = await computedMs();
+    const beforeMs = await mainThreadCpuMs();
     const { draw, apart, arrows, dense } = await page.evaluate<{
-      draw: Spread;
-      apart: Spread;
+      draw: Percentiles;
+      apart: Percentiles;
       arrows: number;
       dense: number;
     }>(`(${measure})(${part}, '${move}')`);
-    const eachMs = ((await computedMs()) - beforeMs) / 150;
-    const format = ({ median, p95, worst }: Spread) =>
+    const eachMs = ((await mainThreadCpuMs()) - beforeMs) / 150;
+    const format = ({ median, p95, worst }: Percentiles) =>
       `${median.toFixed(1)} / ${p95.toFixed(1)} / ${worst.toFixed(1)}`;
     console.log(
       `${String(part).padEnd(6)} ${move.padEnd(5)} draw ${format(draw)} ms; CPU ${eachMs.toFixed(1)} ms each; interval ${format(apart)} ms; ` +

@@ -14,21 +14,21 @@ export async function* report(
 ): AsyncGenerator<string, void> {
   const failures: string[] = [];
   const skips = new Map<string, number>();
-  function noteSkip(name: string, reason: string): void {
+  function recordSkip(name: string, reason: string): void {
     if (maySkip(reason)) skips.set(reason, (skips.get(reason) ?? 0) + 1);
     else failures.push(`  ${name}: must not be skipped, but ${reason}`);
   }
-  async function* noted(): AsyncGenerator<TestEvent> {
+  async function* recordEvents(): AsyncGenerator<TestEvent> {
     for await (const event of events) {
-      if (event.type === 'test:fail') failures.push(...nameOf(event.data));
+      if (event.type === 'test:fail') failures.push(...failureLines(event.data));
       if (event.type === 'test:pass' && event.data.skip) {
         const { name, skip } = event.data;
-        noteSkip(name, skip === true ? 'it does not apply here' : skip);
+        recordSkip(name, skip === true ? 'it does not apply here' : skip);
       }
       yield event;
     }
   }
-  yield* Readable.from(noted()).pipe(new spec());
+  yield* Readable.from(recordEvents()).pipe(new spec());
   for (const [reason, count] of skips) yield `${count} skipped: ${reason}\n`;
   if (failures.length === 0) return;
   process.exitCode = 1;
@@ -36,7 +36,12 @@ export async function* report(
 }
 
 /** The summary line for a failed test. There is none if it failed only because of a subtest. */
-function nameOf({ file, line, name, details }: Extract<TestEvent, { type: 'test:fail' }>['data']) {
+function failureLines({
+  file,
+  line,
+  name,
+  details,
+}: Extract<TestEvent, { type: 'test:fail' }>['data']) {
   const { failureType } = details.error as Error & { readonly failureType?: string };
   if (failureType === 'subtestsFailed') return [];
   return [`  ${relative('', file ?? '')}:${line ?? 1}: ${name}`];

@@ -8,7 +8,7 @@ import type { TestEvent } from 'node:test/reporters';
 import { killDescendants } from './descendants.ts';
 import { report } from './reporter.ts';
 
-export interface Rules {
+export interface RunOptions {
   /** The timeout per test file. When it expires, the run is aborted and all its processes are killed. */
   readonly limitSeconds: number;
   /** Whether a skip reason is acceptable. A test that is skipped for any other reason fails the run. */
@@ -27,7 +27,7 @@ export interface FileTime {
  */
 export async function runFiles(
   files: readonly string[],
-  rules: Rules,
+  options: RunOptions,
 ): Promise<readonly FileTime[]> {
   const hang = new AbortController();
   // Raise the listener limit: each test file listens to the abort signal, and Node.js warns beyond ten listeners.
@@ -39,12 +39,12 @@ export async function runFiles(
   const timers = new Map<string, NodeJS.Timeout>();
   events.on('test:dequeue', ({ name, file }) => {
     if (name !== file) return;
-    const reason = `${relative('', file)} hangs: it has not ended after ${rules.limitSeconds} s`;
+    const reason = `${relative('', file)} hangs: it has not ended after ${options.limitSeconds} s`;
     const timer = setTimeout(() => {
       // Aborting alone would end only the test files, and orphan their child processes.
       killDescendants();
       hang.abort(new Error(reason));
-    }, rules.limitSeconds * 1000);
+    }, options.limitSeconds * 1000);
     timers.set(file, timer.unref());
   });
   const times: FileTime[] = [];
@@ -54,7 +54,7 @@ export async function runFiles(
     times.push({ file: relative('', name), seconds: details.duration_ms / 1000 });
   });
 
-  for await (const text of report(events as AsyncIterable<TestEvent>, rules.maySkip)) {
+  for await (const text of report(events as AsyncIterable<TestEvent>, options.maySkip)) {
     process.stdout.write(text);
   }
   if (hang.signal.aborted) console.log(`\nThe run was stopped. ${hang.signal.reason.message}`);

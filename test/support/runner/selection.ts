@@ -25,9 +25,9 @@ function isRunBy(tier: Tier, file: TestFile): boolean {
 
 /** Whether `name` selects a test file. It can be a bare name, or a path starting with test/, src/ or dist/test/. */
 function isNamedBy(name: string, { path }: TestFile): boolean {
-  const ending = /(\.(integration|deep))?(\.test)?(\.[jt]s)?\/?$/;
-  const place = name.replace(/^(\.\/)?(dist\/)?(test|src)\//, '').replace(ending, '');
-  return path.startsWith(`${place}/`) || path.replace(ending, '') === place;
+  const suffix = /(\.(integration|deep))?(\.test)?(\.[jt]s)?\/?$/;
+  const prefix = name.replace(/^(\.\/)?(dist\/)?(test|src)\//, '').replace(suffix, '');
+  return path.startsWith(`${prefix}/`) || path.replace(suffix, '') === prefix;
 }
 
 /** Selects a tier's test files. If `only` is not empty, it restricts them to the given folders and files. */

@@ -37,22 +37,27 @@ async function containersFor(t: TestContext): Promise<Containers> {
   return containers;
 }
 
-const logged = ({ child }: Container, sign: RegExp): Promise<void> =>
-  child.until(({ stderr }) => sign.test(stderr));
+const untilLogged = ({ child }: Container, pattern: RegExp): Promise<void> =>
+  child.until(({ stderr }) => pattern.test(stderr));
 
 async function ctl(container: Container, ...args: string[]): Promise<string> {
-  const patience = `--command-timeout=${hangMs / 1000}`;
-  const { status, stdout, stderr } = await container.exec('raftwright', 'ctl', ...args, patience);
+  const timeoutFlag = `--command-timeout=${hangMs / 1000}`;
+  const { status, stdout, stderr } = await container.exec(
+    'raftwright',
+    'ctl',
+    ...args,
+    timeoutFlag,
+  );
   assert.equal(status, 0, stderr);
   return stdout.trim();
 }
 
-const value = (container: Container): Promise<string> =>
+const readValue = (container: Container): Promise<string> =>
   ctl(container, 'get', 'key', '--print-value-only');
 
 async function untilReady(all: readonly Container[]): Promise<void> {
   for (const container of all) {
-    await logged(container, /ready to serve/);
+    await untilLogged(container, /ready to serve/);
     while ((await container.exec(...composeHealthCheck)).status !== 0) {
       await setTimeout(200);
     }
@@ -73,7 +78,7 @@ async function startCluster(
   specs: readonly ContainerSpec[],
 ): Promise<Three<Container>> {
   const all = await startAll(containers, specs);
-  containers.name(...all);
+  containers.registerNames(...all);
   await untilReady(all);
   return all;
 }
@@ -91,13 +96,13 @@ test(
     const command = ['etcd', '--data-dir', plainContainer.volumePath];
     for (const spec of [plainContainer, { ...plainContainer, host: 'x', user: '7:8', command }]) {
       const first = await containers.start(spec);
-      await logged(first, /ready to serve/);
+      await untilLogged(first, /ready to serve/);
       assert.equal((await first.exec(...imageHealthCheck)).status, 0);
       assert.equal(await containers.statusOf(first, '2379/'), 200);
       await ctl(first, 'put', 'key', 'kept');
       await first.stop('SIGKILL');
       const second = await containers.start(spec);
-      assert.equal(await value(second), 'kept');
+      assert.equal(await readValue(second), 'kept');
       assert.equal((await second.stop('SIGTERM')).status, 0);
     }
   },
@@ -125,14 +130,14 @@ test(
     const containers = await containersFor(t);
     const spec = withEnv(plainContainer, { ETCD_LISTEN_PEER_URLS: `http://plain:2380` });
     const first = await containers.start(spec);
-    await logged(first, /waiting for its host name.*(ENOTFOUND|EAI_AGAIN)/);
+    await untilLogged(first, /waiting for its host name.*(ENOTFOUND|EAI_AGAIN)/);
     assert.equal((await first.exec(...imageHealthCheck)).status, 1);
     assert.equal((await first.stop('SIGTERM')).status, 143);
-    containers.name(first);
+    containers.registerNames(first);
     const second = await containers.start(spec);
-    await logged(second, /waiting for its host name.*EADDRNOTAVAIL/);
-    containers.name(second);
-    await logged(second, /ready to serve/);
+    await untilLogged(second, /waiting for its host name.*EADDRNOTAVAIL/);
+    containers.registerNames(second);
+    await untilLogged(second, /ready to serve/);
   },
 );
 
@@ -147,14 +152,14 @@ test('pods find each other when DNS names resolve late and addresses change', as
   const containers = await containersFor(t);
   for (const round of ['first start', 'new addresses']) {
     const all = await startAll(containers, pods());
-    for (const pod of all) await logged(pod, /a member cannot be reached/);
+    for (const pod of all) await untilLogged(pod, /a member cannot be reached/);
     assert.equal(await containers.statusOf(all[0], probeOf('liveness')), 200);
     assert.equal(await containers.statusOf(all[0], probeOf('readiness')), 503);
-    containers.name(...all);
+    containers.registerNames(...all);
     await untilReady(all);
     assert.equal(await containers.statusOf(all[0], probeOf('readiness')), 200);
     if (round === 'first start') await ctl(all[0], 'put', 'key', 'kept');
-    assert.equal(await value(all[2]), 'kept');
+    assert.equal(await readValue(all[2]), 'kept');
     for (const pod of all) assert.equal((await pod.stop('SIGTERM')).status, 0);
   }
 });
@@ -169,10 +174,10 @@ for (const state of [{}, { 'cluster-state': 'existing' }]) {
       await ctl(all[0], 'put', 'key', 'kept');
       for (const [at, spec] of pods(state).entries()) {
         await all[at]?.stop('SIGKILL');
-        containers.loseVolume(spec);
+        containers.wipeVolume(spec);
         [all[at]] = await startCluster(containers, [spec]);
       }
-      assert.equal(await value(all[0]), 'kept');
+      assert.equal(await readValue(all[0]), 'kept');
     },
   );
 }
@@ -180,10 +185,10 @@ for (const state of [{}, { 'cluster-state': 'existing' }]) {
 test('a pod that loses its volume before bootstrap still joins the cluster', asRoot, async (t) => {
   const containers = await containersFor(t);
   const [early] = await startAll(containers, pods().slice(0, 1));
-  containers.name(early);
-  await logged(early, /serving metrics/);
+  containers.registerNames(early);
+  await untilLogged(early, /serving metrics/);
   await early.stop('SIGKILL');
-  containers.loseVolume(early.spec);
+  containers.wipeVolume(early.spec);
   await startCluster(containers, pods());
 });
 
@@ -194,28 +199,29 @@ test(
     const containers = await containersFor(t);
     const [a, b, c] = await startCluster(containers, pods());
     await ctl(c, 'put', 'key', 'kept');
-    const loseTwo = async (
+    const wipeTwo = async (
       old: readonly Container[],
       specs: ContainerSpec[],
     ): Promise<Container[]> => {
       await Promise.all(old.map((pod) => pod.stop('SIGKILL')));
-      for (const { spec } of old) containers.loseVolume(spec);
+      for (const { spec } of old) containers.wipeVolume(spec);
       const empty = await startAll(containers, specs.slice(0, 2));
-      containers.name(...empty);
-      for (const pod of empty) await logged(pod, /cannot join yet|not admitted to a cluster yet/);
+      containers.registerNames(...empty);
+      for (const pod of empty)
+        await untilLogged(pod, /cannot join yet|not admitted to a cluster yet/);
       for (const pod of empty) {
         assert.notEqual(await containers.statusOf(pod, probeOf('readiness')), 200);
       }
       return empty;
     };
-    const beside = await loseTwo([a, b], pods());
+    const wipedWithSurvivor = await wipeTwo([a, b], pods());
     await ctl(c, 'snapshot', 'save', 'backup.db');
     await c.stop('SIGKILL');
     // While the third pod is down, only the ConfigMap tells the two wiped pods that a cluster already exists.
     const existing = pods({ 'cluster-state': 'existing' });
-    const alone = await loseTwo(beside, existing);
+    const wipedWithoutSurvivor = await wipeTwo(wipedWithSurvivor, existing);
     const restored = `${c.spec.volumePath}/restored`;
-    const all = [...alone, await containers.start(c.spec)];
+    const all = [...wipedWithoutSurvivor, await containers.start(c.spec)];
     for (const pod of all) containers.copy(c.spec, pod.spec, 'backup.db');
     for (const pod of all) {
       const ended = await pod.exec('raftwright', 'restore', 'backup.db', '--data-dir', restored);
@@ -223,6 +229,6 @@ test(
       await pod.stop('SIGTERM');
     }
     const specs = existing.map((spec) => withEnv(spec, { ETCD_DATA_DIR: restored }));
-    assert.equal(await value((await startCluster(containers, specs))[0]), 'kept');
+    assert.equal(await readValue((await startCluster(containers, specs))[0]), 'kept');
   },
 );

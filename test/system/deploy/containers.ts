@@ -7,7 +7,7 @@ import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
 import { chmodSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { Child, type Ended, run } from '../../support/process.ts';
+import { Child, type ProcessResult, run } from '../../support/process.ts';
 import { type ContainerSpec, instruction } from './files.ts';
 
 /** A process that keeps a new network namespace alive. */
@@ -17,16 +17,16 @@ async function newNamespace(): Promise<Child> {
   return holder;
 }
 
-const inside = ({ process }: Child): string[] => [`--target=${process.pid}`, '--net'];
+const nsenterArgs = ({ process }: Child): string[] => [`--target=${process.pid}`, '--net'];
 
 function ip(namespace: Child, ...commands: string[]): void {
-  execFileSync('nsenter', [...inside(namespace), 'ip', '-batch', '-'], {
+  execFileSync('nsenter', [...nsenterArgs(namespace), 'ip', '-batch', '-'], {
     input: `${commands.join('\n')}\n`,
   });
 }
 
 /** The command line that runs a command as a process of this container. */
-function confined(
+function containerCommand(
   root: string,
   { user, env }: ContainerSpec,
   command: readonly string[],
@@ -44,9 +44,9 @@ export interface Container {
   readonly spec: ContainerSpec;
   readonly address: string;
   readonly child: Child;
-  exec(...command: string[]): Promise<Ended>;
+  exec(...command: string[]): Promise<ProcessResult>;
   /** Signals the container's PID 1, waits for it to exit, and releases the address. */
-  stop(signal: NodeJS.Signals): Promise<Ended>;
+  stop(signal: NodeJS.Signals): Promise<ProcessResult>;
 }
 
 export class Containers {
@@ -62,7 +62,7 @@ export class Containers {
     this.#directory = mkdtempSync(`${image}-`);
     this.#hub = hub;
     ip(hub, 'link add hub type bridge', 'addr add 10.99.0.1/24 dev hub', 'link set hub up');
-    this.name();
+    this.registerNames();
   }
 
   static async create(image: string): Promise<Containers> {
@@ -70,21 +70,21 @@ export class Containers {
   }
 
   /** Makes the host names of these containers resolve to their current addresses. */
-  name(...containers: readonly Container[]): void {
+  registerNames(...containers: readonly Container[]): void {
     for (const { spec, address } of containers) this.#names.set(spec.host, address);
     const lines = [...this.#names].map(([host, address]) => `${address} ${host}\n`);
     writeFileSync(join(this.#directory, 'hosts'), `127.0.0.1 localhost\n${lines.join('')}`);
   }
 
   /** Wipes the volume of the named container. */
-  loseVolume({ host }: ContainerSpec): void {
+  wipeVolume({ host }: ContainerSpec): void {
     rmSync(join(this.#directory, host), { recursive: true });
   }
 
   /** Copies a file between two volumes, as `kubectl cp` would. */
-  copy(from: ContainerSpec, to: ContainerSpec, name: string): void {
-    const bytes = readFileSync(join(this.#directory, from.host, name));
-    if (to.host !== from.host) writeFileSync(join(this.#directory, to.host, name), bytes);
+  copy(from: ContainerSpec, to: ContainerSpec, registerNames: string): void {
+    const bytes = readFileSync(join(this.#directory, from.host, registerNames));
+    if (to.host !== from.host) writeFileSync(join(this.#directory, to.host, registerNames), bytes);
   }
 
   /** Starts a container at a fresh address. Its volume contains a root-owned lost+found. */
@@ -107,22 +107,32 @@ export class Containers {
       ${spec.sharedPath ? `mount --bind ${shared} ${root}${spec.sharedPath}` : ''}
       echo; exec "$@"`;
     const child = new Child('nsenter', [
-      ...[...inside(network), 'unshare', '--mount', '--pid', '--fork', 'sh', '-ec', script, 'sh'],
-      ...confined(root, spec, spec.command),
+      ...[
+        ...nsenterArgs(network),
+        'unshare',
+        '--mount',
+        '--pid',
+        '--fork',
+        'sh',
+        '-ec',
+        script,
+        'sh',
+      ],
+      ...containerCommand(root, spec, spec.command),
     ]);
     await child.until(({ lines }) => lines.length > 0);
     const { pid } = child.process;
-    const first = Number(readFileSync(`/proc/${pid}/task/${pid}/children`, 'utf8'));
-    assert.ok(first > 0, child.stderr);
-    const entering = [`--target=${first}`, '--net', '--mount', '--pid'];
+    const initPid = Number(readFileSync(`/proc/${pid}/task/${pid}/children`, 'utf8'));
+    assert.ok(initPid > 0, child.stderr);
+    const execArgs = [`--target=${initPid}`, '--net', '--mount', '--pid'];
     const container: Container = {
       spec,
       address,
       child,
-      exec: (...command) => run('nsenter', [...entering, ...confined(root, spec, command)]),
+      exec: (...command) => run('nsenter', [...execArgs, ...containerCommand(root, spec, command)]),
       stop: async (signal) => {
         this.#running.delete(container);
-        if (child.process.exitCode === null) process.kill(first, signal);
+        if (child.process.exitCode === null) process.kill(initPid, signal);
         const ended = await child.ended;
         network.process.kill();
         return ended;
@@ -135,8 +145,8 @@ export class Containers {
   /** Sends an HTTP probe from outside, as a kubelet does. The status is 0 if there is no response. */
   async statusOf({ address }: Container, portAndPath: string): Promise<number> {
     const script = 'fetch(process.argv[1]).then(({ status }) => console.log(String(status)))';
-    const asking = [process.execPath, '-e', script, `http://${address}:${portAndPath}`];
-    return Number((await run('nsenter', [...inside(this.#hub), ...asking])).stdout);
+    const probeCommand = [process.execPath, '-e', script, `http://${address}:${portAndPath}`];
+    return Number((await run('nsenter', [...nsenterArgs(this.#hub), ...probeCommand])).stdout);
   }
 
   async close(): Promise<void> {

@@ -40,8 +40,8 @@ integrationTest(
       ['config', repositoryFile('monitoring/prometheus.yml')],
       ['rules', repositoryFile('monitoring/alerts.yml')],
     ]) {
-      const { isGood, said } = promtool('check', ...args);
-      assert.ok(isGood, said);
+      const { isSuccess, output } = promtool('check', ...args);
+      assert.ok(isSuccess, output);
     }
   },
 );
@@ -52,22 +52,22 @@ integrationTest(
     skip: withoutPrometheus,
   },
   () => {
-    const { isGood, said } = promtool(
+    const { isSuccess, output } = promtool(
       'test',
       'rules',
       repositoryFile('monitoring/alerts.test.yml'),
     );
-    assert.ok(isGood, said);
+    assert.ok(isSuccess, output);
   },
 );
 
 test('every alert has a test that it fires, and every delayed alert a test that it does not fire early', () => {
   assert.ok(alerts.length >= 15);
   for (const { name } of alerts) {
-    const asked = `- expr: 'ALERTS{alertname="${name}",alertstate="firing"}'\n        eval_time: \\w+\n`;
-    assert.match(tests, new RegExp(`${asked}        exp_samples:\n          - labels`), name);
+    const alertQuery = `- expr: 'ALERTS{alertname="${name}",alertstate="firing"}'\n        eval_time: \\w+\n`;
+    assert.match(tests, new RegExp(`${alertQuery}        exp_samples:\n          - labels`), name);
     if (!/^ {8}for:/m.test(alerts.find((alert) => alert.name === name)?.text ?? '')) continue;
-    assert.match(tests, new RegExp(`${asked}        exp_samples: \\[\\]`), name);
+    assert.match(tests, new RegExp(`${alertQuery}        exp_samples: \\[\\]`), name);
   }
 });
 
@@ -81,7 +81,7 @@ test('every alert has a severity, a summary and a description', () => {
 });
 
 /** Whether `metric` is one of the store-specific metrics listed in docs/store/monitoring.md. */
-const isOfStore = (metric: string): boolean =>
+const isStoreMetric = (metric: string): boolean =>
   metric.startsWith('raftwright_') &&
   readFileSync(repositoryFile('docs/store/monitoring.md'), 'utf8').includes(`\`${metric}\``);
 
@@ -93,7 +93,7 @@ test('alert expressions use only metrics that nodes export', () => {
       assert.ok(
         metric === 'up' ||
           rules.includes(`- record: ${metric}\n`) ||
-          isOfStore(metric) ||
+          isStoreMetric(metric) ||
           familyOf(metric) !== undefined,
         `${name} reads ${metric}`,
       );

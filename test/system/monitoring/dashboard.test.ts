@@ -69,8 +69,8 @@ integrationTest('Prometheus can parse every dashboard query', { skip: withoutPro
   const file = join(directory, 'rules.json'); // JSON is YAML
   const rules = expressions().map((expr, position) => ({ record: `panel:${position}`, expr }));
   writeFileSync(file, JSON.stringify({ groups: [{ name: 'dashboard', rules }] }));
-  const { isGood, said } = promtool('check', 'rules', file);
+  const { isSuccess, output } = promtool('check', 'rules', file);
   rmSync(directory, { recursive: true });
-  assert.ok(isGood, said);
-  assert.match(said, new RegExp(`${rules.length} rules found`));
+  assert.ok(isSuccess, output);
+  assert.match(output, new RegExp(`${rules.length} rules found`));
 });

@@ -70,8 +70,8 @@ test('the scraped commit index grows with writes on every node', { skip, timeout
     assert.equal(reply?.type, 'write_ok');
   }
   await prometheus.until('the commit index grows by 20 on all nodes', async () => {
-    const least = await prometheus.value('min(raft_commit_index)');
-    return least !== undefined && least >= before + 20;
+    const minIndex = await prometheus.value('min(raft_commit_index)');
+    return minIndex !== undefined && minIndex >= before + 20;
   });
 });
 
@@ -104,12 +104,12 @@ test('Prometheus reports the documented type for every metric family', {
   };
   const known = [...families.values()].flatMap((family) => {
     // OpenMetrics names a counter family without the _total suffix.
-    const told = metadata[family.name] ?? metadata[family.name.replace(/_total$/, '')];
-    return told === undefined ? [] : [{ family, told }];
+    const entries = metadata[family.name] ?? metadata[family.name.replace(/_total$/, '')];
+    return entries === undefined ? [] : [{ family, told: entries }];
   });
   assert.ok(known.length >= 40, `${known.length} families`);
-  for (const { family, told } of known) {
-    const types = new Set(told.map(({ type }) => type));
+  for (const { family, told: entries } of known) {
+    const types = new Set(entries.map(({ type }) => type));
     assert.deepEqual(types, new Set([family.type]), family.name);
   }
   // Every family that a node exports must be documented.
@@ -149,20 +149,20 @@ deepTest(
   },
   async () => {
     const follower = cluster.nodes.find((node) => node !== cluster.leader) ?? '';
-    const where = async (value: number): Promise<string | false> => {
+    const instanceWithUp = async (value: number): Promise<string | false> => {
       const [series] = await prometheus.query(`up{node="${follower}"} == ${value}`);
       return series?.metric['instance'] ?? false;
     };
-    const before = await prometheus.until('the node is up', () => where(1));
+    const before = await prometheus.until('the node is up', () => instanceWithUp(1));
     cluster.processes.kill([follower]);
-    assert.equal(await prometheus.until('the node is down', () => where(0)), before);
+    assert.equal(await prometheus.until('the node is down', () => instanceWithUp(0)), before);
     await prometheus.until('the alert is pending', async () => {
       const alert = `ALERTS{alertname="RaftwrightMemberDown",node="${follower}"}`;
       return (await prometheus.query(alert)).length === 1;
     });
     cluster.processes.startAll();
     const after = await prometheus.until('the node is up again', async () => {
-      const instance = await where(1);
+      const instance = await instanceWithUp(1);
       return instance !== before && instance;
     });
     assert.notEqual(after, before);

@@ -106,11 +106,11 @@ export class Prometheus {
   /** Calls `poll` until it returns a result. */
   async until<Found>(
     what: string,
-    ask: () => Promise<Found | null | undefined | false>,
+    poll: () => Promise<Found | null | undefined | false>,
   ): Promise<Found> {
     const endMs = performance.now() + hangMs;
     for (;;) {
-      const found = await ask();
+      const found = await poll();
       if (found !== null && found !== undefined && found !== false) return found;
       const isOver = performance.now() > endMs || this.#process.exitCode !== null;
       assert.ok(

@@ -10,15 +10,15 @@ export const withoutPrometheus: string | false = ['prometheus', 'promtool'].ever
   ? false
   : 'prometheus is not installed: make tools';
 
-export interface Verdict {
-  readonly isGood: boolean;
-  readonly said: string;
+export interface PromtoolResult {
+  readonly isSuccess: boolean;
+  readonly output: string;
 }
 
-export function promtool(...args: readonly string[]): Verdict {
+export function promtool(...args: readonly string[]): PromtoolResult {
   const { status, stdout, stderr } = spawnSync('promtool', args, {
     encoding: 'utf8',
     timeout: hangMs,
   });
-  return { isGood: status === 0, said: `${stdout}\n${stderr}` };
+  return { isSuccess: status === 0, output: `${stdout}\n${stderr}` };
 }

@@ -23,7 +23,7 @@ import { connect, type StoreClient } from '../../../src/store/client/index.ts';
 import { Child, hangMs, repositoryFile } from '../../support/process.ts';
 import { addressOf, Emulator, type Link } from './emulator.ts';
 
-export const ownStore: readonly string[] = [repositoryFile('bin/raftwright'), 'serve'];
+export const serveCommand: readonly string[] = [repositoryFile('bin/raftwright'), 'serve'];
 
 export interface ClusterOptions {
   readonly size: number;
@@ -81,7 +81,7 @@ export class Cluster {
       await cluster.network.set(options.link);
       await Promise.all(Array.from({ length: options.size }, (_, at) => cluster.start(at)));
       await Promise.all(cluster.running.map((at) => cluster.untilServing(at)));
-      await cluster.lead(0);
+      await cluster.makeLeader(0);
       return await work(cluster);
     } finally {
       await cluster.#close();
@@ -108,7 +108,7 @@ export class Cluster {
       (_, n) => `n${n}=${peerUrlOf(n)}`,
     );
     const [file = '', ...args] = await this.network.on(at, [
-      ...(programs[at] ?? ownStore),
+      ...(programs[at] ?? serveCommand),
       ...['--name', `n${at}`, '--data-dir', join(this.#directory, `n${at}`)],
       ...['--listen-client-urls', `${this.#endpointOf(at)},${clientUrlOf(at)}`],
       ...['--advertise-client-urls', clientUrlOf(at)],
@@ -173,7 +173,7 @@ export class Cluster {
   }
 
   /** Transfers leadership to member `at`, and resolves when all members recognize it as the leader. */
-  async lead(at: number): Promise<void> {
+  async makeLeader(at: number): Promise<void> {
     const targetID = await this.idOf(at);
     await eventually(async () => {
       const all = await Promise.all(this.running.map((one) => this.status(one)));

@@ -9,7 +9,7 @@ import type { Link } from './emulator.ts';
 type Result = Pick<Diagnosis, 'links' | 'findings'>;
 
 /** Runs `ctl doctor` on the host of member 0, with the endpoints of all members. */
-export async function askDoctor(
+export async function runDoctor(
   cluster: Cluster,
   program: string = repositoryFile('bin/raftwright'),
 ): Promise<Result> {
@@ -26,10 +26,13 @@ export const alarmsOf = ({ findings }: Result): string[] =>
     .map(({ what }) => what);
 
 /** Asserts that the doctor reports round-trip times, and raises no alarm while the network keeps up with the load. */
-export async function showsRoundTrips(cluster: Cluster, { roundTripMs = 0 }: Link): Promise<void> {
+export async function assertRoundTripsReported(
+  cluster: Cluster,
+  { roundTripMs = 0 }: Link,
+): Promise<void> {
   const size = cluster.running.length;
   await eventually(async () => {
-    const result = await askDoctor(cluster);
+    const result = await runDoctor(cluster);
     const { links } = result;
     assert.deepEqual(alarmsOf(result), []);
     assert.equal(links.length, size * (size - 1));
@@ -41,26 +44,26 @@ export async function showsRoundTrips(cluster: Cluster, { roundTripMs = 0 }: Lin
 }
 
 /** Overloads the last member's link with writes. Checks that `ctl doctor` reports it, and that its advice fixes it. */
-export async function namesSlowLink(cluster: Cluster): Promise<void> {
+export async function assertSlowLinkReported(cluster: Cluster): Promise<void> {
   const [last, client] = [cluster.running.length - 1, cluster.client(0)];
-  const isNamed = ({ findings }: Result): boolean =>
+  const isReported = ({ findings }: Result): boolean =>
     findings.some(
       ({ what, remedy }) =>
         what === `The link from n0 to n${last} is too slow for the load` &&
         remedy.startsWith('give the link more bandwidth'),
     );
-  const lines = (text: string): number => cluster.logOf(0).split(text).length - 1;
+  const countLogged = (text: string): number => cluster.logOf(0).split(text).length - 1;
   const writeUntil = (text: string): Promise<void> =>
     eventually(async () => {
       await client.put('key', randomText(50_000));
-      return lines(text) > 0;
+      return countLogged(text) > 0;
     });
   const warning = '"msg":"a link is too slow for the load"';
   await cluster.network.set({ megabits: 1 }, last);
   await writeUntil(warning);
-  await eventually(async () => isNamed(await askDoctor(cluster)));
+  await eventually(async () => isReported(await runDoctor(cluster)));
   await cluster.network.set({}, last);
   await writeUntil('"problem":"a link is too slow for the load"');
-  assert.equal(lines(warning), 1);
-  assert.equal(isNamed(await askDoctor(cluster)), false);
+  assert.equal(countLogged(warning), 1);
+  assert.equal(isReported(await runDoctor(cluster)), false);
 }

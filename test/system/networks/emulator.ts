@@ -13,7 +13,7 @@ export interface Link {
   readonly loss?: number;
 }
 
-interface Answer {
+interface EmulatorStats {
   /** The bytes delivered, including IP and TCP headers, by sender and receiver. */
   readonly delivered: readonly (readonly number[])[];
   readonly lateMs: number;
@@ -22,7 +22,7 @@ interface Answer {
 const program = ['--map-root-user', 'python3', repositoryFile('test/system/networks/emulator.py')];
 
 /** Why this machine cannot run the emulator, or false if it can. */
-export const whyNoEmulator = (): string | false =>
+export const emulatorSkipReason = (): string | false =>
   spawnSync('unshare', [...program, '1']).status !== 0 &&
   'it needs root or user namespaces, ip, python3 and /dev/net/tun';
 
@@ -66,18 +66,18 @@ export class Emulator {
       .flatMap((from) => this.#hosts.map((to) => ({ from, to })))
       .filter(({ from, to }) => host === undefined || host === from || host === to)
       .map((ends) => ({ ...ends, delayMs: roundTripMs / 2, bytesPerSecond, loss }));
-    await this.#ask(changes);
+    await this.#request(changes);
   }
 
   /** The bytes that a host has received, including IP and TCP headers. Short packets, like heartbeats, are excluded. */
   async bytesTo(host: number): Promise<number> {
-    const { delivered } = await this.#ask([]);
+    const { delivered } = await this.#request([]);
     return delivered.reduce((sum, row) => sum + (row[host] ?? 0), 0);
   }
 
   /** The longest time by which the emulator delivered a packet late, due to host load, since the previous call. */
   async takeLateMs(): Promise<number> {
-    await this.#ask([]);
+    await this.#request([]);
     const lateMs = this.#lateMs;
     this.#lateMs = 0;
     return lateMs;
@@ -88,11 +88,11 @@ export class Emulator {
     await once(this.#process, 'close');
   }
 
-  async #ask(changes: readonly object[]): Promise<Answer> {
+  async #request(changes: readonly object[]): Promise<EmulatorStats> {
     this.#process.stdin.write(`${JSON.stringify(changes)}\n`);
-    const answer = await this.#read<Answer>();
-    this.#lateMs = Math.max(this.#lateMs, answer.lateMs);
-    return answer;
+    const stats = await this.#read<EmulatorStats>();
+    this.#lateMs = Math.max(this.#lateMs, stats.lateMs);
+    return stats;
   }
 
   async #read<Line>(): Promise<Line> {

@@ -8,13 +8,13 @@ import { describe, type TestContext, test } from 'node:test';
 import { earlierVersion, releases } from '../../store/server/earlier-version.ts';
 import { hangMs } from '../../support/process.ts';
 import { isDeep } from '../../support/tiers.ts';
-import { Cluster, eventually, ownStore } from './cluster.ts';
-import { alarmsOf, askDoctor, namesSlowLink, showsRoundTrips } from './doctor.ts';
-import { type Link, whyNoEmulator } from './emulator.ts';
+import { Cluster, eventually, serveCommand } from './cluster.ts';
+import { alarmsOf, assertRoundTripsReported, assertSlowLinkReported, runDoctor } from './doctor.ts';
+import { emulatorSkipReason, type Link } from './emulator.ts';
 import {
   assertSentOnce,
   catchUp,
-  coordinate,
+  checkCoordination,
   failOver,
   measureLink,
   replaceMember,
@@ -36,11 +36,15 @@ type Network = keyof typeof networks;
 type Body = (t: TestContext, size: number, link: Link) => Promise<void>;
 
 /** Registers a test for each cluster size and network. `make integration` runs only the `defaultCases`. */
-function onEach(title: string, usual: readonly (readonly [number, Network])[], body: Body): void {
+function testOnNetworks(
+  title: string,
+  defaultCases: readonly (readonly [number, Network])[],
+  body: Body,
+): void {
   const all = [3, 5].flatMap((size) =>
     Object.keys(networks).map((network) => [size, network as Network] as const),
   );
-  for (const [size, network] of isDeep ? all : usual) {
+  for (const [size, network] of isDeep ? all : defaultCases) {
     test(`${size} members, ${network}: ${title}`, { timeout: hangMs }, (t) =>
       body(t, size, networks[network]),
     );
@@ -72,41 +76,53 @@ const catchesUp =
 const release = await earlierVersion(releases['0.3.0']);
 
 /** Member 1 runs 0.3.0, which is not tuned for these networks. It must follow without disrupting the others. */
-const mixed: Body = (t, size, link) =>
-  Cluster.with({ size, link, programs: [ownStore, [release, 'serve']] }, (cluster) =>
+const mixedVersions: Body = (t, size, link) =>
+  Cluster.with({ size, link, programs: [serveCommand, [release, 'serve']] }, (cluster) =>
     withStableLeader(t, cluster, link, async () => {
       await cluster.client(2).put('key', 'written');
       assert.equal(await cluster.client(1).get('key'), 'written');
       for (const doctor of [undefined, release]) {
         await eventually(async () => {
-          const alarms = alarmsOf(await askDoctor(cluster, doctor));
+          const alarms = alarmsOf(await runDoctor(cluster, doctor));
           assert.deepEqual(alarms, ['The members run different versions']);
         });
       }
     }),
   );
 
-describe('the store on slow networks', { concurrency: 7, skip: whyNoEmulator() }, () => {
-  onEach(
+describe('the store on slow networks', { concurrency: 7, skip: emulatorSkipReason() }, () => {
+  testOnNetworks(
     'leases, locks and watches work through followers, and ctl doctor reports round-trip times',
     [[3, 'far, thin and lossy']],
     withoutElection((cluster, link) =>
-      coordinate(cluster).then(() => showsRoundTrips(cluster, link)),
+      checkCoordination(cluster).then(() => assertRoundTripsReported(cluster, link)),
     ),
   );
-  onEach('a large write is not retransmitted', [[3, 'thin']], withoutElection(writeLarge));
-  onEach('replacing a member causes no election', [[5, 'far']], withoutElection(replaceMember));
-  onEach('a member catches up from the log', [[3, 'lossy']], catchesUp('entries'));
-  onEach('a member catches up from a snapshot', [[3, 'thin']], catchesUp('snapshot'));
-  onEach(
+  testOnNetworks('a large write is not retransmitted', [[3, 'thin']], withoutElection(writeLarge));
+  testOnNetworks(
+    'replacing a member causes no election',
+    [[5, 'far']],
+    withoutElection(replaceMember),
+  );
+  testOnNetworks('a member catches up from the log', [[3, 'lossy']], catchesUp('entries'));
+  testOnNetworks('a member catches up from a snapshot', [[3, 'thin']], catchesUp('snapshot'));
+  testOnNetworks(
     'the cluster survives the failure of a minority that includes the leader',
     [],
     (_, size, link) => Cluster.with({ size, link }, failOver),
   );
-  onEach('a 0.3.0 member follows without disrupting the cluster', [[3, 'far']], mixed);
+  testOnNetworks(
+    'a 0.3.0 member follows without disrupting the cluster',
+    [[3, 'far']],
+    mixedVersions,
+  );
   test(
     'ctl doctor reports an overloaded link, and its suggested fix works',
     { timeout: hangMs },
-    () => Cluster.with({ size: 3, link: {}, flags: ['--preferred-leader', 'n0'] }, namesSlowLink),
+    () =>
+      Cluster.with(
+        { size: 3, link: {}, flags: ['--preferred-leader', 'n0'] },
+        assertSlowLinkReported,
+      ),
   );
 });

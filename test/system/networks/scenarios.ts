@@ -22,7 +22,7 @@ const lastOf = ({ running }: Cluster): number => running.length - 1;
  * Checks leases, locks and watches through followers. A lock must stay held while a later, unrenewed lease expires.
  * Once released, the lock must pass to a client of another follower.
  */
-export async function coordinate(cluster: Cluster): Promise<void> {
+export async function checkCoordination(cluster: Cluster): Promise<void> {
   const ttlSeconds = 10;
   const [first, second, leaving] = [1, lastOf(cluster), 1].map((at) => cluster.client(at));
   assert.ok(first && second && leaving);
@@ -100,14 +100,14 @@ export async function catchUp(
   cluster: Cluster,
   link: Link,
   missingBytes: number,
-  beforeReturn?: (cluster: Cluster) => Promise<void>,
+  beforeRestart?: (cluster: Cluster) => Promise<void>,
 ): Promise<{ readonly bytes: number; readonly ms: number }> {
   const [last, writer, count] = [lastOf(cluster), cluster.client(0), 50];
   await cluster.kill(last);
   await cluster.network.set(link, last);
   for (let at = 0; at < count; at++)
     await writer.put(`key/${at}`, randomText(missingBytes / count));
-  await beforeReturn?.(cluster);
+  await beforeRestart?.(cluster);
   const [before, startMs] = [await cluster.network.bytesTo(last), performance.now()];
   await cluster.start(last);
   await cluster.untilServing(last);
@@ -123,7 +123,7 @@ export function assertSentOnce(bytes: number, missingBytes: number): void {
 
 /** Replaces member 1 with a new member, sending all requests to followers. */
 export async function replaceMember(cluster: Cluster): Promise<void> {
-  const [asked, added] = [lastOf(cluster), lastOf(cluster) + 1];
+  const [follower, added] = [lastOf(cluster), lastOf(cluster) + 1];
   /** Retries a membership change. Like etcd, the store rejects it until members are stably connected or caught up. */
   const withRetries = async (change: () => Promise<Buffer>): Promise<Buffer> => {
     let outcome: Promise<Buffer> = Promise.resolve(Buffer.alloc(0));
@@ -133,14 +133,16 @@ export async function replaceMember(cluster: Cluster): Promise<void> {
     });
     return await outcome;
   };
-  await cluster.client(asked).put('before', 'written');
+  await cluster.client(follower).put('before', 'written');
   const addition = { peerURLs: [peerUrlOf(added)], isLearner: true };
   const { member } = memberAddResponse.decode(
-    await withRetries(() => cluster.call(asked, 'Cluster/MemberAdd', memberAddRequest, addition)),
+    await withRetries(() =>
+      cluster.call(follower, 'Cluster/MemberAdd', memberAddRequest, addition),
+    ),
   );
   await cluster.start(added);
   const change = (method: string, ID = 0n): Promise<Buffer> =>
-    withRetries(() => cluster.call(asked, `Cluster/${method}`, memberUpdateRequest, { ID }));
+    withRetries(() => cluster.call(follower, `Cluster/${method}`, memberUpdateRequest, { ID }));
   await change('MemberPromote', member?.ID);
   await change('MemberRemove', await cluster.idOf(1));
   await cluster.kill(1);

@@ -7,15 +7,15 @@ import { version } from '../../../src/common/version.ts';
 import { repositoryFile } from '../../support/process.ts';
 
 /** Splits Markdown into sections at the headings of one level, such as `##`. */
-function partsOf(text: string, marks: string): { title: string; body: string }[] {
-  const [, ...parts] = text.split(RegExp(`^${marks} `, 'm'));
+function sectionsOf(text: string, headingPrefix: string): { title: string; body: string }[] {
+  const [, ...parts] = text.split(RegExp(`^${headingPrefix} `, 'm'));
   return parts.map((part) => {
     const [title = '', ...lines] = part.split('\n');
     return { title, body: lines.join('\n').trim() };
   });
 }
 
-const versions = partsOf(readFileSync(repositoryFile('CHANGELOG.md'), 'utf8'), '##');
+const versions = sectionsOf(readFileSync(repositoryFile('CHANGELOG.md'), 'utf8'), '##');
 
 test("the changelog starts with the package's version, and each older version names its commit", () => {
   const [first, ...older] = versions.map(({ title }) => title);
@@ -28,7 +28,7 @@ test("the changelog starts with the package's version, and each older version na
 test('each changelog version has Security and Upgrade before Fixed, Added and Changed', () => {
   for (const { title, body } of versions) {
     const first = /^0\.[1-4]\./.test(title) ? ['Upgrade', 'Security'] : ['Security', 'Upgrade'];
-    const found = partsOf(body, '###').map((section) => section.title);
+    const found = sectionsOf(body, '###').map((section) => section.title);
     const expected = [...first, 'Fixed', 'Added', 'Changed'].filter((name) => found.includes(name));
     assert.deepEqual(found, expected, title);
     assert.ok(body.startsWith('### '), title);
@@ -38,7 +38,7 @@ test('each changelog version has Security and Upgrade before Fixed, Added and Ch
 
 test('each changelog item is one line', () => {
   const lines = versions
-    .flatMap(({ body }) => partsOf(body, '###'))
+    .flatMap(({ body }) => sectionsOf(body, '###'))
     .filter(({ title }) => title !== 'Upgrade')
     .flatMap(({ body }) => body.split('\n'));
   for (const line of lines) {

@@ -21,7 +21,7 @@ const packed = new Set(tarball.files.map(({ path }) => path));
 const read = (path: string): string => readFileSync(repositoryFile(path), 'utf8');
 
 /** Returns these files with their transitive imports and workers, and asserts that all are packed. */
-function reached(from: readonly string[], isTypes: boolean): ReadonlySet<string> {
+function reachableFiles(from: readonly string[], isTypes: boolean): ReadonlySet<string> {
   const found = new Set<string>();
   const visit = (path: string, importer: string): void => {
     if (found.has(path)) return;
@@ -40,7 +40,7 @@ function reached(from: readonly string[], isTypes: boolean): ReadonlySet<string>
 /** This script is run by its path, and is not listed under `bin`. */
 const presets = 'maelstrom/run';
 const entries = Object.values(manifest.exports).filter((target) => typeof target !== 'string');
-const programs = reached(
+const programs = reachableFiles(
   [
     ...Object.values(manifest.bin),
     presets,
@@ -49,7 +49,7 @@ const programs = reached(
   ],
   false,
 );
-const types = reached(
+const types = reachableFiles(
   entries.map((entry) => entry.types),
   true,
 );
@@ -66,7 +66,7 @@ test('the pure entry points import no Node.js modules', () => {
   const pure = ['raft', 'machine', 'replica', 'checker'].map(
     (name) => `dist/programs/entry-${name}.js`,
   );
-  for (const path of reached(pure, false)) assert.doesNotMatch(read(path), /"node:/, path);
+  for (const path of reachableFiles(pure, false)) assert.doesNotMatch(read(path), /"node:/, path);
 });
 
 test('each bundled entry point has the same exports and class names as its source', async () => {

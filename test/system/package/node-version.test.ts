@@ -8,7 +8,7 @@ import { repositoryFile, run } from '../../support/process.ts';
 import { temporaryDirectory } from './packed.ts';
 
 /** Returns environment variables that make Node.js report `version`, and hide an API that old versions lack. */
-function posingAs(version: string): Record<string, string> {
+function fakeNodeVersion(version: string): Record<string, string> {
   const preload = join(temporaryDirectory(), 'preload.cjs');
   writeFileSync(
     preload,
@@ -30,7 +30,7 @@ for (const program of [
 ]) {
   test(`on an unsupported Node.js, ${program} prints the required and the actual version`, async () => {
     const args = [repositoryFile(program), '--help'];
-    assert.deepEqual(await run(process.execPath, args, posingAs('18.19.1')), {
+    assert.deepEqual(await run(process.execPath, args, fakeNodeVersion('18.19.1')), {
       status: 254,
       signal: null,
       stdout: '',
@@ -43,7 +43,8 @@ test('the version check accepts Node.js 20 from 20.19, and all versions from 22.
   const accepted = [];
   for (const version of ['20.18.3', '20.19.0', '21.7.3', '22.2.0', '22.3.0', '23.0.0']) {
     const args = [repositoryFile('build/check-node.cjs')];
-    if ((await run(process.execPath, args, posingAs(version))).status === 0) accepted.push(version);
+    if ((await run(process.execPath, args, fakeNodeVersion(version))).status === 0)
+      accepted.push(version);
   }
   assert.deepEqual(accepted, ['20.19.0', '22.3.0', '23.0.0']);
 });
@@ -54,7 +55,7 @@ test('make stops before it installs anything if Node.js is too old or missing', 
   for (const file of ['Makefile', 'build', 'package.json', 'package-lock.json', 'tsconfig.json']) {
     cpSync(repositoryFile(file), join(clone, file), { recursive: true });
   }
-  const env = { ...posingAs('18.19.1'), MAKEFLAGS: '' };
+  const env = { ...fakeNodeVersion('18.19.1'), MAKEFLAGS: '' };
   for (const [found, ...variables] of [['v18.19.1'], ['no node', 'PATH=/absent']]) {
     const args = ['--no-print-directory', '-C', clone, 'run', ...variables];
     const { status, stdout, stderr } = await run('make', args, env);

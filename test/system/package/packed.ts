@@ -54,13 +54,17 @@ function packInto(directory: string): Tarball {
     npm(root, ['pack', '--json', '--ignore-scripts', '--pack-destination', directory]),
   );
   // `npm pack --json` prints an array or, in newer versions of npm, an object keyed by package name.
-  const [facts] = Object.values(output as object) as {
+  const [packResult] = Object.values(output as object) as {
     readonly filename: string;
     readonly size: number;
     readonly files: readonly PackedFile[];
   }[];
-  if (facts === undefined) throw new Error('npm pack produced no tarball');
-  return { path: join(directory, facts.filename), size: facts.size, files: facts.files };
+  if (packResult === undefined) throw new Error('npm pack produced no tarball');
+  return {
+    path: join(directory, packResult.filename),
+    size: packResult.size,
+    files: packResult.files,
+  };
 }
 
 /** Creates a project, installs the tarball, and links the Node.js types. */

@@ -7,17 +7,19 @@ import { exitStatus } from '../../../src/cli/exit-status.ts';
 import { repositoryFile } from '../../support/process.ts';
 
 const read = (path: string): string => readFileSync(repositoryFile(path), 'utf8');
-const promise = read('docs/stability.md');
+const stabilityDoc = read('docs/stability.md');
 const manifest: {
   readonly exports: { readonly [path: string]: unknown };
   readonly engines: { readonly node: string };
 } = JSON.parse(read('package.json'));
 
 test('docs/stability.md lists exactly the package entry points, each with its first version', () => {
-  const promised = [...promise.matchAll(/^\| `(raftwright[\w./]*)` \| (\d+\.\d+\.\d+) \|/gm)];
+  const documented = [
+    ...stabilityDoc.matchAll(/^\| `(raftwright[\w./]*)` \| (\d+\.\d+\.\d+) \|/gm),
+  ];
   const entries = Object.keys(manifest.exports).map((path) => path.replace(/^\./, 'raftwright'));
-  assert.deepEqual(promised.map(([, entry]) => entry).sort(), entries.sort());
-  for (const [, entry, since] of promised) {
+  assert.deepEqual(documented.map(([, entry]) => entry).sort(), entries.sort());
+  for (const [, entry, since] of documented) {
     assert.ok(read('CHANGELOG.md').includes(`\n## ${since} (`), `${entry} since ${since}`);
   }
 });
@@ -25,13 +27,13 @@ test('docs/stability.md lists exactly the package entry points, each with its fi
 test('docs/stability.md names every command', () => {
   const commands = [...read('src/main.ts').matchAll(/^ {2}\['(\w+)', async/gm)];
   assert.ok(commands.length > 10, 'the scan found too few commands');
-  const [, section = ''] = /## Commands([^#]*)/.exec(promise) ?? [];
+  const [, section = ''] = /## Commands([^#]*)/.exec(stabilityDoc) ?? [];
   for (const [, name] of commands) assert.match(section, RegExp(`[\` ]${name}\``));
 });
 
 test('docs/stability.md names the oldest Node.js that may be used, and every exit status', () => {
   const [oldest, next] = manifest.engines.node.match(/[\d.]+/g) ?? [];
-  assert.ok(promise.includes(`Node.js ${oldest}+ or ${next}+`));
-  const [, statuses = ''] = /Exit statuses are stable: ([\s\S]*?)\. Human/.exec(promise) ?? [];
+  assert.ok(stabilityDoc.includes(`Node.js ${oldest}+ or ${next}+`));
+  const [, statuses = ''] = /Exit statuses are stable: ([\s\S]*?)\. Human/.exec(stabilityDoc) ?? [];
   for (const status of Object.values(exitStatus)) assert.match(statuses, RegExp(`\\b${status} `));
 });

@@ -79,9 +79,9 @@ export class ApiServer {
   /** Sends a request, and asserts the status of its response. */
   async expect(status: number, method: string, path: string, body?: object): Promise<Resource> {
     const response = await this.#open(method, path, body);
-    const answer = await text(response);
-    assert.equal(response.statusCode, status, answer);
-    return JSON.parse(answer);
+    const responseText = await text(response);
+    assert.equal(response.statusCode, status, responseText);
+    return JSON.parse(responseText);
   }
 
   /** Repeats a request until its response has one of these statuses. */
@@ -93,10 +93,13 @@ export class ApiServer {
   ): Promise<void> {
     for (const endMs = performance.now() + hangMs; ; await setTimeout(200)) {
       const response = await this.#open(method, path, body).catch(() => null);
-      const answer = response === null ? 'no response' : await text(response);
+      const responseText = response === null ? 'no response' : await text(response);
       if ([status].flat().includes(response?.statusCode ?? 0)) return;
       const mayStillStart = this.#child.process.exitCode === null && performance.now() < endMs;
-      assert.ok(mayStillStart, `${method} ${path}: ${answer}\n${this.#child.stderr.slice(-4000)}`);
+      assert.ok(
+        mayStillStart,
+        `${method} ${path}: ${responseText}\n${this.#child.stderr.slice(-4000)}`,
+      );
     }
   }
 

@@ -104,21 +104,18 @@ async function writeDuringKills(api: ApiServer, members: Members): Promise<strin
 }
 
 deepTest('Kubernetes runs on the store', async (t) => {
-  const authority = new TestCa();
-  const [own, client] = [
-    authority.issue('member'),
-    authority.issue('client', { usage: 'clientAuth' }),
-  ];
+  const ca = new TestCa();
+  const [memberCert, client] = [ca.issue('member'), ca.issue('client', { usage: 'clientAuth' })];
   const members = await Members.start(
     3,
     ['--', '--peer-'].flatMap((side) => [
-      ...[`${side}cert-file`, own.certFile, `${side}key-file`, own.keyFile],
-      ...[`${side}trusted-ca-file`, authority.certFile, `${side}client-cert-auth`],
+      ...[`${side}cert-file`, memberCert.certFile, `${side}key-file`, memberCert.keyFile],
+      ...[`${side}trusted-ca-file`, ca.certFile, `${side}client-cert-auth`],
     ]),
   );
   const api = await ApiServer.start([
     `--etcd-servers=${members.ports.map((port) => `https://127.0.0.1:${port}`)}`,
-    `--etcd-cafile=${authority.certFile}`,
+    `--etcd-cafile=${ca.certFile}`,
     ...[`--etcd-certfile=${client.certFile}`, `--etcd-keyfile=${client.keyFile}`],
     ...['--event-ttl=2s', '--lease-reuse-duration-seconds=1', '--etcd-compaction-interval=0'],
   ]);
@@ -138,7 +135,7 @@ deepTest('Kubernetes runs on the store', async (t) => {
   for (const at of [0, 1, 2]) await members.kill(at, 'SIGTERM');
 
   await t.test('a restored store has all objects, and Kubernetes compacts it', async () => {
-    const restored = await Members.restored(1, members.dataOf(0));
+    const restored = await Members.startFromBackup(1, members.dataOf(0));
     const next = await ApiServer.start([
       `--etcd-servers=http://${restored.endpoints}`,
       // Without its cache, Kubernetes reads old versions from the store.

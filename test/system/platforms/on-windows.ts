@@ -14,7 +14,7 @@ import { startNode, TcpNetwork } from '../../../src/library/index.ts';
 import { nodeDisk } from '../../../src/persistence/index.ts';
 import { startCluster, startStore } from '../../../src/store/embedded/index.ts';
 import { Sum } from '../../library/cluster.ts';
-import { firstOf, flipBit } from '../../library/damaged-site.ts';
+import { firstFileEndingIn, flipBit } from '../../library/damaged-site.ts';
 import { Child, hangMs, repositoryFile, run } from '../../support/process.ts';
 import { freeAddresses, until } from '../../transport/tcp-helpers.ts';
 
@@ -125,7 +125,7 @@ test('a member repairs a corrupt log from its peers', async () => {
   await using c = await start('c');
   await Promise.all([a.ready, b.ready, c.ready]);
   await a.client.put('key', 'kept');
-  await flipBit(firstOf(join(root, 'a'), '.wal'), 250);
+  await flipBit(firstFileEndingIn(join(root, 'a'), '.wal'), 250);
   await until('a quarantines its corrupt files', () =>
     lines.some((line) => /quarantined its damaged files/.test(line)),
   );

@@ -30,13 +30,13 @@ export interface Step<State> {
 }
 
 /** Whether the steps are linearizable: some order of them is legal and respects real time (Herlihy & Wing 1990). */
-export function canBeOrdered<State>(state: State, steps: readonly Step<State>[]): boolean {
+export function hasLinearization<State>(state: State, steps: readonly Step<State>[]): boolean {
   if (steps.every(({ mayBeLeftOut }) => mayBeLeftOut)) return true;
   const firstEnd = Math.min(...steps.map(({ to }) => to));
   return steps.some((step) => {
     const after = step.from > firstEnd ? undefined : step.after(state);
     const others = steps.filter((other) => other !== step);
-    return after !== undefined && canBeOrdered(after, others);
+    return after !== undefined && hasLinearization(after, others);
   });
 }
 

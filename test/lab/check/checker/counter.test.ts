@@ -10,12 +10,12 @@ import {
   findCounterDisorder,
 } from '../../../../src/lab/check/checker/index.ts';
 import { createRandom, nextInteger, type Random } from '../../../../src/raft/index.ts';
-import { canBeOrdered, overlappingCalls, stepOf } from './all-orders.ts';
-import { drawnCounter } from './drawn-calls.ts';
+import { hasLinearization, overlappingCalls, stepOf } from './all-orders.ts';
+import { counterTimeline } from './drawn-calls.ts';
 
-const check = (...drawing: readonly string[]) => checkCounter(drawnCounter(...drawing));
-const wrongValues = (...drawing: readonly string[]) =>
-  check(...drawing).wrong.map(({ read }) => read.value);
+const check = (...diagram: readonly string[]) => checkCounter(counterTimeline(...diagram));
+const wrongValues = (...diagram: readonly string[]) =>
+  check(...diagram).wrong.map(({ read }) => read.value);
 
 test('checkCounter requires a final read to equal the sum of acknowledged adds if all outcomes are known', () => {
   const adds = '|-add 3-| |-add -2-|  |-add 7-x  ';
@@ -40,15 +40,15 @@ test('checkCounter lets a final read include any subset of the indeterminate add
 });
 
 test('checkCounter computes the possible sums of hundreds of indeterminate adds as ranges, or falls back to bounds', () => {
-  const small = checkCounter(manyUnknown(300, (at) => (at % 10) - 5));
+  const small = checkCounter(indeterminateAdds(300, (at) => (at % 10) - 5));
   assert.deepEqual(small.acceptable, [{ from: -450, to: 300 }]);
   assert.equal(small.isExact, true);
-  const powers = checkCounter(manyUnknown(30, (at) => 3 ** at));
+  const powers = checkCounter(indeterminateAdds(30, (at) => 3 ** at));
   assert.equal(powers.isExact, false);
   assert.deepEqual(powers.acceptable, [{ from: 0, to: (3 ** 30 - 1) / 2 }]);
 });
 
-function manyUnknown(count: number, deltaOf: (at: number) => number): CounterHistory {
+function indeterminateAdds(count: number, deltaOf: (at: number) => number): CounterHistory {
   const moment = (rank: number) => ({ rank, line: rank, index: undefined, timeNs: 0 });
   const adds = Array.from({ length: count }, (_, at): CounterAdd => {
     const call = { process: at, outcome: 'info', isFinal: false, completed: undefined } as const;
@@ -83,7 +83,7 @@ test('checkCounter reports final reads that are individually possible but disagr
   assert.equal(check('|-add 3-?  |==read 4==|', ' |-add 1-|   |==read 4==|').isDisputed, false);
 });
 
-const disorders: readonly (readonly [title: string, kind: string | null, ...diagram: string[]])[] =
+const scenarios: readonly (readonly [title: string, kind: string | null, ...diagram: string[]])[] =
   [
     ['a read includes an acknowledged add', null, '|-add 1-|  |-read 1-|'],
     ['a read misses an acknowledged add', 'stale', '|-add 1-|  |-read 0-|'],
@@ -121,9 +121,9 @@ const disorders: readonly (readonly [title: string, kind: string | null, ...diag
     ],
   ];
 
-for (const [shows, kind, ...drawing] of disorders) {
-  test(`counter linearizability: ${shows} (${kind === null ? 'valid' : `violation "${kind}"`})`, () => {
-    const history = drawnCounter(...drawing);
+for (const [title, kind, ...diagram] of scenarios) {
+  test(`counter linearizability: ${title} (${kind === null ? 'valid' : `violation "${kind}"`})`, () => {
+    const history = counterTimeline(...diagram);
     assert.equal(findCounterDisorder(history)?.kind ?? null, kind);
     assert.equal(isLinearizable(history), kind === null, 'brute force agrees');
   });
@@ -134,9 +134,9 @@ test('findCounterDisorder has no false positives, and finds most violations in r
   for (let seed = 0; seed < 4000; seed++) {
     const history = randomHistory(createRandom(seed));
     const isFound = findCounterDisorder(history) !== null;
-    const isFine = isLinearizable(history);
-    assert.ok(!(isFound && isFine), `seed ${seed}`);
-    counts[isFine ? 'fine' : isFound ? 'found' : 'missed']++;
+    const isValid = isLinearizable(history);
+    assert.ok(!(isFound && isValid), `seed ${seed}`);
+    counts[isValid ? 'fine' : isFound ? 'found' : 'missed']++;
   }
   assert.ok(counts.fine > 200 && counts.found > 20 * counts.missed, JSON.stringify(counts));
 });
@@ -155,7 +155,7 @@ function randomHistory(random: Random): CounterHistory {
 }
 
 function isLinearizable({ adds, reads }: CounterHistory): boolean {
-  return canBeOrdered(0, [
+  return hasLinearization(0, [
     ...adds
       .filter(({ outcome }) => outcome !== 'fail')
       .map((add) => stepOf(add, (sum: number) => sum + add.delta)),

@@ -72,10 +72,10 @@ test('describeResult limits the length of its output', () => {
   const [key] = history().keys;
   assert.ok(key !== undefined);
 
-  const account = describeResult(checkHistory({ keys: Array.from({ length: 10 }, () => key) }));
+  const description = describeResult(checkHistory({ keys: Array.from({ length: 10 }, () => key) }));
 
-  assert.match(account, /7 more keys are invalid\./);
-  assert.match(account, /and 488 invoked before these/);
-  assert.ok(account.split('\n').length < 150);
-  assert.ok(account.split('\n').every((line) => line.length < 1000));
+  assert.match(description, /7 more keys are invalid\./);
+  assert.match(description, /and 488 invoked before these/);
+  assert.ok(description.split('\n').length < 150);
+  assert.ok(description.split('\n').every((line) => line.length < 1000));
 });

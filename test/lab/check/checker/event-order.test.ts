@@ -20,8 +20,8 @@ const readers = [
   (text: string): unknown => readHistoryEvents(text, ['add', 'read']),
 ];
 
-function assertRefused(text: string, fault: RegExp): void {
-  for (const read of readers) assert.throws(() => read(text), fault);
+function assertRejected(text: string, pattern: RegExp): void {
+  for (const read of readers) assert.throws(() => read(text), pattern);
 }
 
 test('history parsers reject two runs in one file', () => {
@@ -29,7 +29,7 @@ test('history parsers reject two runs in one file', () => {
     [0, 'invoke', 5],
     [0, 'ok', 7],
   ];
-  assertRefused(
+  assertRejected(
     events(...run, ...run),
     /line 3: time 5 appears after 7 of line 2; a history must contain a single run/,
   );
@@ -37,12 +37,12 @@ test('history parsers reject two runs in one file', () => {
 
 test('history parsers reject concatenated per-client logs', () => {
   const text = events([0, 'invoke', 5], [0, 'ok', 7], [1, 'invoke', 1], [1, 'ok', 4]);
-  assertRefused(text, /line 4: time 4 appears after 5 of line 1/);
+  assertRejected(text, /line 4: time 4 appears after 5 of line 1/);
 });
 
 test('history parsers reject events whose indexes decrease', () => {
   const text = events([0, 'invoke', 0, 0], [1, 'invoke', 0, 2], [0, 'ok', 0, 1]);
-  assertRefused(text, /line 3: index 1 appears after 2/);
+  assertRejected(text, /line 3: index 1 appears after 2/);
 });
 
 test('history parsers accept timestamps that are slightly out of order across clients', () => {

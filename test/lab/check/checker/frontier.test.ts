@@ -9,33 +9,33 @@ import { Frontier } from '../../../../src/lab/check/checker/frontier.ts';
 import { seeded } from './random.ts';
 
 test('Frontier prunes dominated search states, even if their bitsets differ only in high bits', () => {
-  for (const place of [0n, 29n, 30n, 31n, 100n]) {
-    const bit = 1n << place;
-    const poor = { ...initialConfiguration, spent: bit };
-    const rich = { ...initialConfiguration, done: bit };
+  for (const position of [0n, 29n, 30n, 31n, 100n]) {
+    const bit = 1n << position;
+    const dominated = { ...initialConfiguration, spent: bit };
+    const dominant = { ...initialConfiguration, done: bit };
     const frontier = new Frontier();
-    assert.equal(frontier.add(poor), true);
-    assert.equal(frontier.add(rich), true);
-    assert.equal(frontier.add(poor), false);
-    assert.deepEqual(frontier.all, [rich]);
+    assert.equal(frontier.add(dominated), true);
+    assert.equal(frontier.add(dominant), true);
+    assert.equal(frontier.add(dominated), false);
+    assert.deepEqual(frontier.all, [dominant]);
   }
 });
 
 test('Frontier prunes all dominated search states while it is small, and at least duplicates once it is large', () => {
   const random = seeded(1);
-  const set = (): bigint => {
+  const randomBitset = (): bigint => {
     const high = BigInt(Math.floor(random() * 4)) << 40n;
     return high | BigInt(Math.floor(random() * 8));
   };
-  const any = (): Configuration => ({
+  const randomConfiguration = (): Configuration => ({
     ...initialConfiguration,
     state: Math.floor(random() * 2),
-    done: set(),
-    spent: set(),
+    done: randomBitset(),
+    spent: randomBitset(),
     shadow: Math.floor(random() * 3),
   });
   for (let round = 0; round < 50; round += 1) {
-    const added = Array.from({ length: 100 }, any);
+    const added = Array.from({ length: 100 }, randomConfiguration);
     const frontier = new Frontier();
     for (const it of added) frontier.add(it);
     assertCovered(added, frontier.all);

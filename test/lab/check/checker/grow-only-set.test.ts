@@ -4,10 +4,10 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { checkGrowOnlySet, type SetFindings } from '../../../../src/lab/check/checker/index.ts';
 import { createRandom, nextFraction, nextInteger } from '../../../../src/raft/index.ts';
-import { drawnSet } from './drawn-calls.ts';
+import { setTimeline } from './drawn-calls.ts';
 
-const check = (...drawing: readonly string[]): SetFindings =>
-  checkGrowOnlySet(drawnSet(...drawing));
+const check = (...diagram: readonly string[]): SetFindings =>
+  checkGrowOnlySet(setTimeline(...diagram));
 
 /** Lists the affected elements for each anomaly type. */
 function anomalies(findings: SetFindings): object {
@@ -51,8 +51,8 @@ test('the set checker reports a lost element, and lists which final reads contai
 });
 
 test('the set checker reports an unacknowledged element as lost if it was read once and then disappeared', () => {
-  const drawing = ['|-add 1-?                |==read==|', '           |-read 1-|'];
-  assert.deepEqual(anomalies(check(...drawing)), { lost: ['1'] });
+  const diagram = ['|-add 1-?                |==read==|', '           |-read 1-|'];
+  assert.deepEqual(anomalies(check(...diagram)), { lost: ['1'] });
 });
 
 test('the set checker allows an indeterminate add to have no effect', () => {
@@ -102,13 +102,13 @@ test('the set checker reports an element that appears twice in any read', () => 
 });
 
 test('the set checker reports concurrent final reads that disagree on an indeterminate add', () => {
-  const drawing = ['|-add 1-?   |==read 1==|', '             |===read====|'];
-  assert.deepEqual(anomalies(check(...drawing)), { disputed: ['1'] });
+  const diagram = ['|-add 1-?   |==read 1==|', '             |===read====|'];
+  assert.deepEqual(anomalies(check(...diagram)), { disputed: ['1'] });
 });
 
 test('the set checker accepts correct gossip with any propagation delay', () => {
   for (let seed = 0; seed < 200; seed++) {
-    const findings = checkGrowOnlySet(drawnSet(...gossip(seed, () => true)));
+    const findings = checkGrowOnlySet(setTimeline(...gossip(seed, () => true)));
     assert.deepEqual(anomalies(findings), {}, `seed ${seed}`);
     assert.equal(findings.finalReads, 3);
   }
@@ -116,7 +116,7 @@ test('the set checker accepts correct gossip with any propagation delay', () => 
 
 test('the set checker always detects gossip that never delivers an element to a node', () => {
   for (let seed = 0; seed < 200; seed++) {
-    const findings = checkGrowOnlySet(drawnSet(...gossip(seed, (element) => element !== 0)));
+    const findings = checkGrowOnlySet(setTimeline(...gossip(seed, (element) => element !== 0)));
     assert.deepEqual(anomalies(findings), { lost: ['0'] }, `seed ${seed}`);
   }
 });
@@ -128,27 +128,31 @@ test('the set checker always detects gossip that never delivers an element to a 
 function gossip(seed: number, isDelivered: (element: number) => boolean): readonly string[] {
   const random = createRandom(seed);
   const lines = ['', '', ''];
-  const has: number[][] = [[], [], []];
-  const late: { readonly element: number; readonly node: number }[] = [];
-  const draw = (node: number, text: string): void => {
+  const elementsByNode: number[][] = [[], [], []];
+  const undelivered: { readonly element: number; readonly node: number }[] = [];
+  const appendOperation = (node: number, text: string): void => {
     const before = Math.max(...lines.map((line) => line.length));
     lines[node] = `${(lines[node] ?? '').padEnd(before + 1)}${text}`;
   };
   for (let element = 0; element < 8; element++) {
     const node = nextInteger(random, 0, 3);
-    has[node]?.push(element);
-    draw(node, `|-add ${element}-${nextFraction(random) < 0.2 && element > 0 ? '?' : '|'}`);
+    elementsByNode[node]?.push(element);
+    appendOperation(
+      node,
+      `|-add ${element}-${nextFraction(random) < 0.2 && element > 0 ? '?' : '|'}`,
+    );
     for (const other of [0, 1, 2]) {
-      if (other !== node && isDelivered(element)) late.push({ element, node: other });
+      if (other !== node && isDelivered(element)) undelivered.push({ element, node: other });
     }
     for (let i = nextInteger(random, 0, 3); i > 0; i--) {
-      const [arrived] = late.splice(nextInteger(random, 0, late.length + 1), 1);
-      if (arrived !== undefined) has[arrived.node]?.push(arrived.element);
+      const [arrived] = undelivered.splice(nextInteger(random, 0, undelivered.length + 1), 1);
+      if (arrived !== undefined) elementsByNode[arrived.node]?.push(arrived.element);
     }
     const reader = nextInteger(random, 0, 3);
-    draw(reader, `|-read ${has[reader]?.join(',')}-|`);
+    appendOperation(reader, `|-read ${elementsByNode[reader]?.join(',')}-|`);
   }
-  for (const { element, node } of late) has[node]?.push(element);
-  for (const node of [0, 1, 2]) draw(node, `|==read ${has[node]?.join(',')}==|`);
+  for (const { element, node } of undelivered) elementsByNode[node]?.push(element);
+  for (const node of [0, 1, 2])
+    appendOperation(node, `|==read ${elementsByNode[node]?.join(',')}==|`);
   return lines;
 }

@@ -98,8 +98,8 @@ test('readJsonlHistory lets a process continue after an info event, and keeps th
 
 test('readJsonlHistory ignores the value of a completion that is not ok', () => {
   for (const type of ['fail', 'info']) {
-    for (const told of ['null', '"timed-out"', '7']) {
-      const completion = `{"process":0,"type":"${type}","f":"write","key":"k","value":${told}}`;
+    for (const completionValue of ['null', '"timed-out"', '7']) {
+      const completion = `{"process":0,"type":"${type}","f":"write","key":"k","value":${completionValue}}`;
       const [write] = read(invoke, completion);
       assert.ok(write?.f === 'write');
       assert.deepEqual([write.value, write.outcome], ['1', type]);
@@ -246,9 +246,9 @@ test('readJsonlHistory rejects a history without operations, with no line number
 test('readJsonlHistory parses a number with many zeros in linear time', async () => {
   const value = `1${'0'.repeat(1_000_000)}1`;
   const event = `{"process":0,"type":"invoke","f":"write","key":1,"value":${value}}`;
-  const works = await relativeCpuCost(() => readJsonlHistory([event]));
+  const relativeCost = await relativeCpuCost(() => readJsonlHistory([event]));
   // Quadratic time would take minutes, or thousands of times the reference workload.
-  assert.ok(works < 100, `took ${works} times the reference workload`);
+  assert.ok(relativeCost < 100, `took ${relativeCost} times the reference workload`);
 });
 
 test('readJsonlHistory parses a string value with millions of characters', () => {

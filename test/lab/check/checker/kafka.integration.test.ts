@@ -49,8 +49,8 @@ function history(...lines: readonly string[]): KafkaOperation[] {
           return { offset: Number(offset), message };
         });
         const asked = new Map([[key, Number(from)]]);
-        const came = new Map(placed.length > 0 ? [[key, placed]] : []);
-        return { ...base, f: 'poll', asked, messages: came };
+        const polled = new Map(placed.length > 0 ? [[key, placed]] : []);
+        return { ...base, f: 'poll', asked, messages: polled };
       }
       case 'commit':
         return { ...base, f: 'commit', offsets: new Map([[key, Number(from)]]) };
@@ -63,16 +63,16 @@ function history(...lines: readonly string[]): KafkaOperation[] {
 }
 
 interface Scenario {
-  readonly shows: string;
+  readonly title: string;
   readonly history: readonly string[];
-  readonly finds: readonly string[];
-  readonly says?: string;
+  readonly anomalies: readonly string[];
+  readonly explanation?: string;
   readonly rules?: KafkaRules;
 }
 
 const scenarios: readonly Scenario[] = [
   {
-    shows: 'accepts messages that are sent, polled and committed',
+    title: 'accepts messages that are sent, polled and committed',
     history: [
       'p0 0-1 send k a @0',
       'p1 2-3 send k b @1',
@@ -81,96 +81,99 @@ const scenarios: readonly Scenario[] = [
       'p1 8-9 list k = 1',
       'p1 10-11 poll k@2',
     ],
-    finds: [],
+    anomalies: [],
     rules: { linearizable: true, contiguous: true },
   },
   {
-    shows: 'accepts sparse offsets by default',
+    title: 'accepts sparse offsets by default',
     history: ['p0 0-1 send k a @3', 'p0 2-3 send k b @7', 'p1 4-5 poll k@0 = 3:a 7:b'],
-    finds: [],
+    anomalies: [],
   },
   {
-    shows: 'rejects sparse offsets in contiguous mode',
+    title: 'rejects sparse offsets in contiguous mode',
     history: ['p0 0-1 send k a @3', 'p0 2-3 send k b @7', 'p1 4-5 poll k@0 = 3:a 7:b'],
-    finds: ['poll-gap'],
+    anomalies: ['poll-gap'],
     rules: { contiguous: true },
   },
   {
-    shows: 'counts a message that was never polled, without failing',
+    title: 'counts a message that was never polled, without failing',
     history: ['p0 0-1 send k a @0', 'p0 2-3 send k b @1', 'p1 4-5 poll k@0 = 0:a'],
-    finds: [],
+    anomalies: [],
   },
   {
-    shows: 'reports a lost write if an acknowledged message is never polled but a later one is',
+    title: 'reports a lost write if an acknowledged message is never polled but a later one is',
     history: ['p0 0-1 send k a @0', 'p0 2-3 send k b @1', 'p1 4-5 poll k@1 = 1:b'],
-    finds: ['lost-write'],
-    says: 'A wrote a at offset 0 of key k, but no client ever polled it, though B polled offset 1',
+    anomalies: ['lost-write'],
+    explanation:
+      'A wrote a at offset 0 of key k, but no client ever polled it, though B polled offset 1',
   },
   {
-    shows: 'allows an unacknowledged message to be lost',
+    title: 'allows an unacknowledged message to be lost',
     history: ['p0 0-1 info: send k a', 'p0 2-3 send k b @1', 'p1 4-5 poll k@0 = 1:b'],
-    finds: [],
+    anomalies: [],
   },
   {
-    shows: 'allows an unacknowledged message to be polled',
+    title: 'allows an unacknowledged message to be polled',
     history: ['p0 0-1 info: send k a', 'p0 2-3 send k b @1', 'p1 4-5 poll k@0 = 0:a 1:b'],
-    finds: [],
+    anomalies: [],
     rules: { linearizable: true, contiguous: true },
   },
   {
-    shows: 'reports a message as unobserved if a final poll is empty',
+    title: 'reports a message as unobserved if a final poll is empty',
     history: ['p0 0-1 send k a @0', 'p1 2-3 final: poll k@0'],
-    finds: ['unobserved'],
-    says: 'A wrote a at offset 0 of key k; B asked for the rest of the key in a final poll, and received nothing',
+    anomalies: ['unobserved'],
+    explanation:
+      'A wrote a at offset 0 of key k; B asked for the rest of the key in a final poll, and received nothing',
   },
   {
-    shows: 'accepts an empty non-final poll by default',
+    title: 'accepts an empty non-final poll by default',
     history: ['p0 0-1 send k a @0', 'p1 2-3 poll k@0'],
-    finds: [],
+    anomalies: [],
   },
   {
-    shows: 'reports an empty poll after a send as stale in linearizable mode',
+    title: 'reports an empty poll after a send as stale in linearizable mode',
     history: ['p0 0-1 send k a @0', 'p1 2-3 poll k@0'],
-    finds: ['stale-poll'],
-    says: 'A showed that offset 0 of key k exists, but B, which began after A ended and polled from 0, received nothing',
+    anomalies: ['stale-poll'],
+    explanation:
+      'A showed that offset 0 of key k exists, but B, which began after A ended and polled from 0, received nothing',
     rules: { linearizable: true },
   },
   {
-    shows: 'accepts an empty poll that is concurrent with the send in linearizable mode',
+    title: 'accepts an empty poll that is concurrent with the send in linearizable mode',
     history: ['p0 0-3 send k a @0', 'p1 1-2 poll k@0'],
-    finds: [],
+    anomalies: [],
     rules: { linearizable: true },
   },
   {
-    shows: 'reports two messages at one offset',
+    title: 'reports two messages at one offset',
     history: ['p0 0-1 send k a @0', 'p1 2-3 send k b @0'],
-    finds: ['inconsistent-offsets'],
-    says: 'offset 0 of key k held a (A) and b (B)',
+    anomalies: ['inconsistent-offsets'],
+    explanation: 'offset 0 of key k held a (A) and b (B)',
   },
   {
-    shows: 'reports one message at two offsets',
+    title: 'reports one message at two offsets',
     history: ['p0 0-1 send k a @0', 'p1 2-3 poll k@0 = 0:a 1:a'],
-    finds: ['duplicate'],
-    says: 'message a of key k appeared at offsets 0 and 1',
+    anomalies: ['duplicate'],
+    explanation: 'message a of key k appeared at offsets 0 and 1',
   },
   {
-    shows: 'reports a polled message that was never sent to its key',
+    title: 'reports a polled message that was never sent to its key',
     history: ['p0 0-1 send j a @0', 'p1 2-3 poll k@0 = 0:a', 'p1 4-5 poll j@0 = 0:a'],
-    finds: ['garbage-read'],
+    anomalies: ['garbage-read'],
   },
   {
-    shows: 'reports a message that is polled before it is sent',
+    title: 'reports a message that is polled before it is sent',
     history: ['p1 0-1 poll k@0 = 0:a', 'p0 2-3 send k a @0'],
-    finds: ['garbage-read'],
-    says: 'A polled a at offset 0 of key k, which B sent only later',
+    anomalies: ['garbage-read'],
+    explanation: 'A polled a at offset 0 of key k, which B sent only later',
   },
   {
-    shows: 'reports a polled message whose send failed',
+    title: 'reports a polled message whose send failed',
     history: ['p0 0-1 fail: send k a', 'p1 2-3 poll k@0 = 0:a'],
-    finds: ['aborted-read'],
+    anomalies: ['aborted-read'],
   },
   {
-    shows: 'reports a poll that skips an existing message',
+    title: 'reports a poll that skips an existing message',
     history: [
       'p0 0-1 send k a @0',
       'p0 2-3 send k b @1',
@@ -178,11 +181,11 @@ const scenarios: readonly Scenario[] = [
       'p1 6-7 poll k@0 = 0:a 2:c',
       'p2 8-9 poll k@0 = 0:a 1:b 2:c',
     ],
-    finds: ['poll-skip-internal'],
-    says: 'A received offset 2 of key k after offset 0, skipping offset 1, which has b (B)',
+    anomalies: ['poll-skip-internal'],
+    explanation: 'A received offset 2 of key k after offset 0, skipping offset 1, which has b (B)',
   },
   {
-    shows: 'reports a message skipped between two polls of a client',
+    title: 'reports a message skipped between two polls of a client',
     history: [
       'p0 0-1 send k a @0',
       'p0 2-3 send k b @1',
@@ -191,133 +194,141 @@ const scenarios: readonly Scenario[] = [
       'p1 8-9 poll k@1 = 2:c',
       'p2 10-11 poll k@0 = 0:a 1:b 2:c',
     ],
-    finds: ['poll-skip-external'],
-    says: 'A polled key k from offset 1, but the response begins at 2, skipping offset 1, which has b (B)',
+    anomalies: ['poll-skip-external'],
+    explanation:
+      'A polled key k from offset 1, but the response begins at 2, skipping offset 1, which has b (B)',
   },
   {
-    shows: 'lets a reassigned client start at a later message by default',
+    title: 'lets a reassigned client start at a later message by default',
     history: [
       'p0 0-1 send k a @0',
       'p0 2-3 send k b @1',
       'p1 4-5 poll k@0 = 1:b',
       'p2 6-7 poll k@0 = 0:a 1:b',
     ],
-    finds: [],
+    anomalies: [],
   },
   {
-    shows: 'requires a poll to start at the requested offset in linearizable mode',
+    title: 'requires a poll to start at the requested offset in linearizable mode',
     history: [
       'p0 0-1 send k a @0',
       'p0 2-3 send k b @1',
       'p1 4-5 poll k@0 = 1:b',
       'p2 6-7 poll k@0 = 0:a 1:b',
     ],
-    finds: ['poll-skip-external'],
+    anomalies: ['poll-skip-external'],
     rules: { linearizable: true },
   },
   {
-    shows: 'reports a message repeated in two consecutive polls of a client',
+    title: 'reports a message repeated in two consecutive polls of a client',
     history: [
       'p0 0-1 send k a @0',
       'p0 2-3 send k b @1',
       'p1 4-5 poll k@0 = 0:a',
       'p1 6-7 poll k@1 = 0:a 1:b',
     ],
-    finds: ['poll-nonmonotonic-external'],
+    anomalies: ['poll-nonmonotonic-external'],
   },
   {
-    shows: 'reports decreasing offsets within a poll',
+    title: 'reports decreasing offsets within a poll',
     history: ['p0 0-1 send k a @0', 'p0 2-3 send k b @1', 'p1 4-5 poll k@0 = 0:a 1:b 0:a'],
-    finds: ['poll-nonmonotonic-internal'],
+    anomalies: ['poll-nonmonotonic-internal'],
   },
   {
-    shows: 'reports decreasing offsets in two sends of a client',
+    title: 'reports decreasing offsets in two sends of a client',
     history: ['p0 0-1 send k a @1', 'p0 2-3 send k b @0'],
-    finds: ['send-nonmonotonic'],
-    says: 'A ended with offset 1 of key k, and B, which began after that, wrote b at offset 0',
+    anomalies: ['send-nonmonotonic'],
+    explanation:
+      'A ended with offset 1 of key k, and B, which began after that, wrote b at offset 0',
   },
   {
-    shows: 'accepts decreasing send offsets if the client was assigned other keys in between',
+    title: 'accepts decreasing send offsets if the client was assigned other keys in between',
     history: ['p0 0-1 send k a @1', 'p0 2-3 list j', 'p0 4-5 send k b @0'],
-    finds: [],
+    anomalies: [],
   },
   {
-    shows:
+    title:
       'reports decreasing send offsets if the client was reassigned in between but kept the same key',
     history: ['p0 0-1 send k a @1', 'p0 2-3 list k', 'p0 4-5 send k b @0'],
-    finds: ['send-nonmonotonic'],
+    anomalies: ['send-nonmonotonic'],
   },
   {
-    shows: 'accepts decreasing send offsets across clients by default',
+    title: 'accepts decreasing send offsets across clients by default',
     history: ['p0 0-1 send k a @1', 'p1 2-3 send k b @0'],
-    finds: [],
+    anomalies: [],
   },
   {
-    shows: 'reports decreasing send offsets across clients in linearizable mode',
+    title: 'reports decreasing send offsets across clients in linearizable mode',
     history: ['p0 0-1 send k a @1', 'p1 2-3 send k b @0'],
-    finds: ['send-order-realtime'],
+    anomalies: ['send-order-realtime'],
     rules: { linearizable: true },
   },
   {
-    shows: 'accepts any committed offsets by default, like Maelstrom',
+    title: 'accepts any committed offsets by default, like Maelstrom',
     history: ['p0 0-1 list k = 0', 'p0 2-3 commit k@5', 'p1 4-5 commit k@3', 'p2 6-7 list k = 3'],
-    finds: [],
+    anomalies: [],
   },
   {
-    shows:
+    title:
       'allows list_committed_offsets to return only offsets that were committed, in linearizable mode',
     history: ['p0 0-1 list k = 0'],
     rules: { linearizable: true },
-    finds: ['committed-unknown'],
+    anomalies: ['committed-unknown'],
   },
   {
-    shows: 'reports a committed offset that decreases',
+    title: 'reports a committed offset that decreases',
     history: ['p0 0-1 commit k@5', 'p1 2-3 commit k@3', 'p2 4-5 list k = 3', 'p2 6-7 list k = 5'],
     rules: { linearizable: true },
-    finds: ['committed-backwards'],
-    says: 'offset 5 of key k was committed when A ended, but B, which began after that, received 3',
+    anomalies: ['committed-backwards'],
+    explanation:
+      'offset 5 of key k was committed when A ended, but B, which began after that, received 3',
   },
   {
-    shows: 'reports a committed offset that disappears',
+    title: 'reports a committed offset that disappears',
     history: ['p0 0-1 commit k@5', 'p1 2-3 list k'],
     rules: { linearizable: true },
-    finds: ['committed-backwards'],
+    anomalies: ['committed-backwards'],
   },
   {
-    shows:
+    title:
       'requires a committed offset to stay visible once list_committed_offsets has returned it',
     history: ['p0 0-9 info: commit k@5', 'p1 2-3 list k = 5', 'p1 4-5 list k'],
     rules: { linearizable: true },
-    finds: ['committed-backwards'],
+    anomalies: ['committed-backwards'],
   },
   {
-    shows: 'lets list_committed_offsets see or miss a concurrent commit',
+    title: 'lets list_committed_offsets see or miss a concurrent commit',
     history: ['p0 0-5 commit k@5', 'p1 1-2 list k = 5', 'p2 1-4 list k'],
     rules: { linearizable: true },
-    finds: [],
+    anomalies: [],
   },
   {
-    shows: 'reports a list_committed_offsets result that no client had committed',
+    title: 'reports a list_committed_offsets result that no client had committed',
     history: ['p0 0-1 commit k@5', 'p1 2-3 list k = 6', 'p0 4-5 commit k@6'],
     rules: { linearizable: true },
-    finds: ['committed-unknown'],
-    says: 'A listed offset 6 of key k as committed, but no client had committed it',
+    anomalies: ['committed-unknown'],
+    explanation: 'A listed offset 6 of key k as committed, but no client had committed it',
   },
   {
-    shows: 'does not count a failed commit as committed',
+    title: 'does not count a failed commit as committed',
     history: ['p0 0-1 fail: commit k@5', 'p1 2-3 list k = 5'],
     rules: { linearizable: true },
-    finds: ['committed-unknown'],
+    anomalies: ['committed-unknown'],
   },
 ];
 
-for (const { shows, history: lines, finds, says, rules } of scenarios) {
-  test(`checkKafka ${shows}`, () => {
+for (const { title, history: lines, anomalies, explanation, rules } of scenarios) {
+  test(`checkKafka ${title}`, () => {
     const result = checkKafka(history(...lines), rules);
-    const told = reasonsOfKafka(result).join('\n');
-    assert.deepEqual([...new Set(result.anomalies.map(({ name }) => name))], finds, told);
-    assert.equal(result.verdict, finds.length > 0 ? 'invalid' : 'valid');
-    if (says !== undefined) assert.ok(told.includes(`\n  ${says}.`), told);
+    const description = reasonsOfKafka(result).join('\n');
+    assert.deepEqual(
+      [...new Set(result.anomalies.map(({ name }) => name))],
+      anomalies,
+      description,
+    );
+    assert.equal(result.verdict, anomalies.length > 0 ? 'invalid' : 'valid');
+    if (explanation !== undefined)
+      assert.ok(description.includes(`\n  ${explanation}.`), description);
   });
 }
 
@@ -375,7 +386,7 @@ test('checkKafka lets a final poll omit a key if it returned messages of another
 });
 
 /** Simulates in-memory logs, with clients that poll from their own positions, like those of the test harness. */
-function simulated(seed: number): KafkaOperation[] {
+function simulateHistory(seed: number): KafkaOperation[] {
   const random = seeded(seed);
   const below = (n: number): number => Math.floor(random() * n);
   const logs = new Map<string, string[]>();
@@ -398,7 +409,7 @@ function simulated(seed: number): KafkaOperation[] {
       completed: moment(),
       isFinal: false,
     } as const;
-    const own = positions[process] ?? new Map<string, number>();
+    const clientPositions = positions[process] ?? new Map<string, number>();
     const kind = below(4);
     if (kind === 0) {
       const message = `m${count}`;
@@ -406,15 +417,15 @@ function simulated(seed: number): KafkaOperation[] {
       const offset = outcome === 'ok' ? log.length - 1 : undefined;
       operations.push({ ...base, f: 'send', key, message, offset });
     } else if (kind === 1) {
-      const from = own.get(key) ?? (committed.get(key) ?? -1) + 1;
+      const from = clientPositions.get(key) ?? (committed.get(key) ?? -1) + 1;
       const end = Math.min(log.length, from + 1 + below(5));
-      const came = log.slice(from, end).map((message, it) => ({ offset: from + it, message }));
-      if (outcome === 'ok') own.set(key, Math.max(from, end));
-      const isShown = outcome === 'ok' && came.length > 0;
-      const messages = new Map(isShown ? [[key, came]] : []);
+      const polled = log.slice(from, end).map((message, it) => ({ offset: from + it, message }));
+      if (outcome === 'ok') clientPositions.set(key, Math.max(from, end));
+      const isShown = outcome === 'ok' && polled.length > 0;
+      const messages = new Map(isShown ? [[key, polled]] : []);
       operations.push({ ...base, f: 'poll', asked: new Map([[key, from]]), messages });
     } else if (kind === 2) {
-      const offset = (own.get(key) ?? 0) - 1;
+      const offset = (clientPositions.get(key) ?? 0) - 1;
       if (offset < 0) continue;
       if (happens) committed.set(key, Math.max(offset, committed.get(key) ?? -1));
       operations.push({ ...base, f: 'commit', offsets: new Map([[key, offset]]) });
@@ -429,33 +440,33 @@ function simulated(seed: number): KafkaOperation[] {
 
 test('checkKafka accepts random valid histories under the strictest rules', () => {
   for (let seed = 0; seed < 500; seed++) {
-    const result = checkKafka(simulated(seed), { linearizable: true, contiguous: true });
+    const result = checkKafka(simulateHistory(seed), { linearizable: true, contiguous: true });
     assert.deepEqual(result.anomalies, [], `seed ${seed}\n${reasonsOfKafka(result).join('\n')}`);
   }
 });
 
 test('checkKafka detects a message removed from a poll, or an incremented offset', () => {
-  let made = 0;
+  let mutatedCount = 0;
   for (let seed = 0; seed < 500; seed++) {
     const random = seeded(seed + 1000);
-    const operations = simulated(seed);
+    const operations = simulateHistory(seed);
     const polls = operations.flatMap((it, at) =>
-      it.f === 'poll' && [...it.messages.values()].some((came) => came.length > 1) ? [at] : [],
+      it.f === 'poll' && [...it.messages.values()].some((polled) => polled.length > 1) ? [at] : [],
     );
-    const place = polls[Math.floor(random() * polls.length)];
-    if (place === undefined) continue;
-    made++;
+    const pollIndex = polls[Math.floor(random() * polls.length)];
+    if (pollIndex === undefined) continue;
+    mutatedCount++;
     const isHigher = random() < 0.5;
     const changed = operations.map((it, at): KafkaOperation => {
-      if (at !== place || it.f !== 'poll') return it;
-      const messages = Array.from(it.messages, ([key, came]): [string, readonly Placed[]] => [
+      if (at !== pollIndex || it.f !== 'poll') return it;
+      const messages = Array.from(it.messages, ([key, polled]): [string, readonly Placed[]] => [
         key,
-        isHigher ? came.map((p) => ({ ...p, offset: p.offset + 1 })) : came.slice(1),
+        isHigher ? polled.map((p) => ({ ...p, offset: p.offset + 1 })) : polled.slice(1),
       ]);
       return { ...it, messages: new Map(messages) };
     });
     const { verdict } = checkKafka(changed, { contiguous: true });
     assert.equal(verdict, 'invalid', `seed ${seed}`);
   }
-  assert.ok(made > 400);
+  assert.ok(mutatedCount > 400);
 });

@@ -6,11 +6,11 @@ import {
   readJsonlHistory,
 } from '../../../../src/lab/check/checker/index.ts';
 import { deepTest, deepUnless } from '../../../support/tiers.ts';
-import { type Load, randomHistory } from './random.ts';
+import { type RandomHistoryOptions, randomHistory } from './random.ts';
 import { Recorder } from './recorder.ts';
-import { type Simulated, simulatedHistory } from './simulated.ts';
+import { type SimulatedHistoryOptions, simulatedHistory } from './simulated.ts';
 
-const load: Load = {
+const load: RandomHistoryOptions = {
   operations: 20_000,
   processes: 15,
   values: 5,
@@ -21,7 +21,7 @@ const load: Load = {
   cas: 0.3,
 };
 
-const loads: readonly Partial<Load>[] = [
+const loads: readonly Partial<RandomHistoryOptions>[] = [
   { processes: 20, info: 0.001 },
   { processes: 10, info: 0.02 },
 ];
@@ -40,7 +40,7 @@ for (const [at, variation] of loads.entries()) {
     const line = lastOkRead(lines, lines.length - 300);
     const result = checkHistory(readJsonlHistory(replaceValue(lines, line, -1)));
     assert.equal(result.verdict, 'invalid');
-    assert.equal(culpritLine(result), line + 1);
+    assert.equal(failingLine(result), line + 1);
   });
 }
 
@@ -50,7 +50,7 @@ test('checkHistory locates a stale read near the end of 20,000 operations with u
   const line = lastOkRead(lines, lines.length - 300);
   const result = checkHistory(readJsonlHistory(replaceValue(lines, line, stale.value)));
   assert.equal(result.verdict, 'invalid');
-  assert.equal(culpritLine(result), line + 1);
+  assert.equal(failingLine(result), line + 1);
 });
 
 test('checkHistory rejects 1,000 concurrent increments if two of them saw the same value', () => {
@@ -108,23 +108,28 @@ test('checkHistory reaches a verdict on 100 concurrent writes that are each seen
   assert.equal(checkHistory(history()).verdict, 'invalid');
 });
 
-const crowd: Simulated = { seed: 1, operations: 2000, clients: 100, values: 5 };
+const manyClients: SimulatedHistoryOptions = { seed: 1, operations: 2000, clients: 100, values: 5 };
 
 deepTest('checkHistory accepts 2,000 operations by 100 clients, mostly cas on 5 values', () => {
   for (let seed = 1; seed <= 3; seed += 1) {
-    const lines = simulatedHistory({ ...crowd, seed, reads: 0.3, cas: 0.68 });
+    const lines = simulatedHistory({ ...manyClients, seed, reads: 0.3, cas: 0.68 });
     assert.equal(checkHistory(readJsonlHistory(lines ?? [])).verdict, 'valid', `seed ${seed}`);
   }
 });
 
 for (const anomaly of ['stale read', 'double cas'] as const) {
   test(`checkHistory finds a ${anomaly} in 2,000 operations by 100 clients with unique values`, () => {
-    const lines = simulatedHistory({ ...crowd, values: 'unique', anomaly });
+    const lines = simulatedHistory({ ...manyClients, values: 'unique', anomaly });
     assert.equal(checkHistory(readJsonlHistory(lines ?? [])).verdict, 'invalid');
   });
 
   test(`checkHistory finds a ${anomaly} in 1,000 operations by 30 clients, 5 % of them indeterminate`, () => {
-    const small: Simulated = { ...crowd, operations: 1000, clients: 30, info: 0.05 };
+    const small: SimulatedHistoryOptions = {
+      ...manyClients,
+      operations: 1000,
+      clients: 30,
+      info: 0.05,
+    };
     const lines = simulatedHistory({ ...small, values: 'unique', anomaly });
     assert.equal(checkHistory(readJsonlHistory(lines ?? [])).verdict, 'invalid');
   });
@@ -158,6 +163,6 @@ function replaceValue(lines: readonly string[], line: number, value: unknown): r
   );
 }
 
-function culpritLine({ keys: [key] }: CheckResult): number | undefined {
+function failingLine({ keys: [key] }: CheckResult): number | undefined {
   return key?.verdict === 'invalid' ? key.counterexample.operation.completed?.line : undefined;
 }

@@ -14,20 +14,20 @@ import {
   readJsonlHistory,
   showOperation,
 } from '../../../../src/lab/check/checker/index.ts';
-import { plainSearch } from './plain-search.ts';
+import { wingGongSearch } from './plain-search.ts';
 import { randomHistory, seeded } from './random.ts';
 import { timeline } from './timeline.ts';
 
 type Invalid = Extract<KeyResult, { verdict: 'invalid' }>;
 
-function firstBad({ keys }: CheckResult): Invalid | undefined {
+function firstInvalidKey({ keys }: CheckResult): Invalid | undefined {
   return keys.find((key): key is Invalid => key.verdict === 'invalid');
 }
 
 function minimal(history: History, strict = false): MinimalPart {
-  const bad = firstBad(checkHistory(history, { strict }));
-  assert.ok(bad !== undefined, 'expected a non-linearizable history');
-  return minimize(bad.history, bad.counterexample, { strict });
+  const invalidKey = firstInvalidKey(checkHistory(history, { strict }));
+  assert.ok(invalidKey !== undefined, 'expected a non-linearizable history');
+  return minimize(invalidKey.history, invalidKey.counterexample, { strict });
 }
 
 function formatAll(operations: readonly Operation[]): string[] {
@@ -101,14 +101,14 @@ test('a minimized random history becomes linearizable once the originally failin
       reads: 0.2 + random() * 0.5,
       cas: random() * 0.4,
     });
-    const bad = firstBad(checkHistory(readJsonlHistory(lines), { strict }));
-    if (bad === undefined) continue;
+    const invalidKey = firstInvalidKey(checkHistory(readJsonlHistory(lines), { strict }));
+    if (invalidKey === undefined) continue;
     found++;
-    const part = minimize(bad.history, bad.counterexample, { strict });
+    const part = minimize(invalidKey.history, invalidKey.counterexample, { strict });
     const { operations } = part.history;
     const { operation } = part.counterexample;
-    assert.equal(operation.id, bad.counterexample.operation.id, `seed ${seed}`);
-    assert.equal(operations.length + part.leftOut, bad.history.operations.length);
+    assert.equal(operation.id, invalidKey.counterexample.operation.id, `seed ${seed}`);
+    assert.equal(operations.length + part.leftOut, invalidKey.history.operations.length);
     // Check that minimization created no new violation: without the failing operation, the history must be valid.
     const rest = operations.filter(({ id }) => id !== operation.id);
     const restHistory = { keys: [{ ...part.history, operations: rest }] };
@@ -116,7 +116,7 @@ test('a minimized random history becomes linearizable once the originally failin
     // Cross-check with the reference search, which ignores failed operations.
     if (!strict)
       assert.equal(
-        plainSearch(operations, () => false),
+        wingGongSearch(operations, () => false),
         false,
         `seed ${seed}`,
       );
@@ -153,10 +153,13 @@ test('minimize stops at its work limit, and marks the result as not minimal', ()
     reads: 0.6,
     cas: 0.1,
   });
-  const bad = firstBad(checkHistory(readJsonlHistory(lines)));
-  assert.ok(bad !== undefined);
-  const few = minimize(bad.history, bad.counterexample, { strict: false, maxWork: 1 });
-  const all = minimize(bad.history, bad.counterexample, { strict: false });
+  const invalidKey = firstInvalidKey(checkHistory(readJsonlHistory(lines)));
+  assert.ok(invalidKey !== undefined);
+  const few = minimize(invalidKey.history, invalidKey.counterexample, {
+    strict: false,
+    maxWork: 1,
+  });
+  const all = minimize(invalidKey.history, invalidKey.counterexample, { strict: false });
   assert.equal(few.isMinimal, false);
   assert.ok(few.history.operations.length >= all.history.operations.length);
   assert.equal(few.counterexample.operation.id, all.counterexample.operation.id);

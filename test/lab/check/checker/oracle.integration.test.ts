@@ -12,7 +12,7 @@ import { registerOf } from '../../../../src/lab/check/checker/register.ts';
 import { search, type Tuning } from '../../../../src/lab/check/checker/search.ts';
 import { scheduleOf } from '../../../../src/lab/check/checker/segments.ts';
 import { deepTest } from '../../../support/tiers.ts';
-import { apply, endOf, isLinearizable, mustHappen, upTo } from './oracle.ts';
+import { apply, endOf, isDeterminate, isLinearizable, truncateHistory } from './oracle.ts';
 import { randomHistory, seeded } from './random.ts';
 
 const HISTORIES = 3000;
@@ -33,7 +33,7 @@ function smallHistory(seed: number): readonly Operation[] {
 }
 
 /** Generates a history with many indeterminate operations, so that the search has many choices. */
-function unansweredHistory(seed: number): readonly Operation[] {
+function indeterminateHistory(seed: number): readonly Operation[] {
   const lines = randomHistory(seed, {
     operations: 60,
     processes: 8,
@@ -53,9 +53,9 @@ for (const strict of [false, true]) {
     for (let seed = 0; seed < HISTORIES; seed += 1) {
       const operations = smallHistory(seed);
       const result = checkHistory({ keys: [{ key: 'k', operations }] }, { strict });
-      const truth = isLinearizable(operations, strict) ? 'valid' : 'invalid';
-      assert.equal(result.verdict, truth, `seed ${seed}`);
-      counts[truth] += 1;
+      const expected = isLinearizable(operations, strict) ? 'valid' : 'invalid';
+      assert.equal(result.verdict, expected, `seed ${seed}`);
+      counts[expected] += 1;
       const counterexample = counterexampleOf(result);
       if (counterexample !== undefined) {
         assertIsEarliest(counterexample, operations, strict, `seed ${seed}`);
@@ -82,20 +82,20 @@ deepTest(
       refutationFactor: 4,
       savedStates: 1,
     };
-    const cramped = { ...exhaustive, levels: 3 };
+    const narrowBeam = { ...exhaustive, levels: 3 };
     const counts = { ordered: 0, contradiction: 0, harder: 0 };
     for (let seed = 0; seed < 500; seed += 1) {
-      const { segments } = scheduleOf(registerOf(unansweredHistory(seed), {}).steps);
-      const truth = search(segments, 1_000_000, exhaustive);
-      const found = search(segments, 1_000_000, cramped);
-      assert.ok(truth.kind !== 'exhausted');
-      assert.equal(found.kind, truth.kind, `seed ${seed}`);
+      const { segments } = scheduleOf(registerOf(indeterminateHistory(seed), {}).steps);
+      const expected = search(segments, 1_000_000, exhaustive);
+      const found = search(segments, 1_000_000, narrowBeam);
+      assert.ok(expected.kind !== 'exhausted');
+      assert.equal(found.kind, expected.kind, `seed ${seed}`);
       if (found.kind !== 'ordered') {
-        assert.ok(truth.kind === 'contradiction');
-        assert.equal(found.segment, truth.segment, `seed ${seed}`);
+        assert.ok(expected.kind === 'contradiction');
+        assert.equal(found.segment, expected.segment, `seed ${seed}`);
       }
-      counts[truth.kind] += 1;
-      if (found.configurations > truth.configurations) counts.harder += 1;
+      counts[expected.kind] += 1;
+      if (found.configurations > expected.configurations) counts.harder += 1;
     }
     assert.ok(Math.min(...Object.values(counts)) > 50, JSON.stringify(counts));
   },
@@ -116,8 +116,8 @@ function assertIsEarliest(
   message: string,
 ): void {
   const rank = endOf(operation);
-  assert.ok(isLinearizable(upTo(operations, rank - 1), strict), message);
-  assert.ok(!isLinearizable(upTo(operations, rank), strict), message);
+  assert.ok(isLinearizable(truncateHistory(operations, rank - 1), strict), message);
+  assert.ok(!isLinearizable(truncateHistory(operations, rank), strict), message);
 }
 
 /**
@@ -137,14 +137,14 @@ function assertIsOrder(
       assert.ok(ordered.includes(it), `${message}: ${it.f} ${it.id} is missing`);
     }
   }
-  let held: Contents = { kind: 'absent' };
+  let contentsBefore: Contents = { kind: 'absent' };
   for (const [at, { operation: it, leaves }] of ordering.entries()) {
-    assert.ok(mustHappen(it) || it.outcome === 'info' || it.outcome === 'open', message);
+    assert.ok(isDeterminate(it) || it.outcome === 'info' || it.outcome === 'open', message);
     const overtaken = ordered.slice(at + 1).some((later) => endOf(later) < it.invoked.rank);
     assert.ok(!overtaken, `${message}: ${it.f} ${it.id} is ordered too early`);
-    const after: Contents | undefined = apply(it, held);
+    const after: Contents | undefined = apply(it, contentsBefore);
     assert.deepEqual(after, leaves, `${message}: ${it.f} ${it.id}`);
-    held = leaves;
+    contentsBefore = leaves;
   }
   assert.equal(new Set(ordered).size, ordered.length, message);
   for (const contents of possible) {

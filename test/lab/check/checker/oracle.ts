@@ -1,7 +1,7 @@
 /** A brute-force linearizability checker that tries every order. Usable only for histories with a few operations. */
 
 import type { Contents, Operation } from '../../../../src/lab/check/checker/index.ts';
-import { canBeOrdered } from './all-orders.ts';
+import { hasLinearization } from './all-orders.ts';
 
 /**
  * Whether some order of the operations respects real time and register semantics (Herlihy & Wing 1990). The order must
@@ -11,13 +11,13 @@ export function isLinearizable(operations: readonly Operation[], strict: boolean
   const relevant = operations.filter(
     (it) => it.outcome !== 'fail' || (strict && it.observation !== undefined),
   );
-  return canBeOrdered<Contents>(
+  return hasLinearization<Contents>(
     { kind: 'absent' },
     relevant.map((it) => ({
       from: it.invoked.rank,
       to: endOf(it),
-      mayBeLeftOut: !mustHappen(it),
-      after: (held) => apply(it, held),
+      mayBeLeftOut: !isDeterminate(it),
+      after: (contents) => apply(it, contents),
     })),
   );
 }
@@ -26,12 +26,13 @@ export function isLinearizable(operations: readonly Operation[], strict: boolean
  * Returns the register's value after an operation, or undefined if the operation's result contradicts the current
  * value.
  */
-export function apply(operation: Operation, held: Contents): Contents | undefined {
-  const value = held.kind === 'absent' ? null : held.value;
-  if (operation.outcome === 'fail') return sees(operation, held) ? held : undefined;
+export function apply(operation: Operation, contents: Contents): Contents | undefined {
+  const value = contents.kind === 'absent' ? null : contents.value;
+  if (operation.outcome === 'fail')
+    return isErrorConsistent(operation, contents) ? contents : undefined;
   switch (operation.f) {
     case 'read':
-      return operation.outcome !== 'ok' || operation.value === value ? held : undefined;
+      return operation.outcome !== 'ok' || operation.value === value ? contents : undefined;
     case 'write':
       return { kind: 'value', value: operation.value };
     case 'cas':
@@ -40,14 +41,17 @@ export function apply(operation: Operation, held: Contents): Contents | undefine
 }
 
 /** Whether a failed operation's error is consistent with the register's value. */
-function sees(operation: Operation, held: Contents): boolean {
+function isErrorConsistent(operation: Operation, contents: Contents): boolean {
   if (operation.f === 'write') return true;
-  if (operation.observation === 'key-does-not-exist') return held.kind === 'absent';
-  return operation.f === 'read' || (held.kind === 'value' && held.value !== operation.from);
+  if (operation.observation === 'key-does-not-exist') return contents.kind === 'absent';
+  return operation.f === 'read' || (contents.kind === 'value' && contents.value !== operation.from);
 }
 
 /** Truncates a history at position `rank`. Later invocations are dropped, and unfinished operations become open. */
-export function upTo(operations: readonly Operation[], rank: number): readonly Operation[] {
+export function truncateHistory(
+  operations: readonly Operation[],
+  rank: number,
+): readonly Operation[] {
   return operations.flatMap((it) => {
     if (it.invoked.rank > rank) return [];
     if (it.completed === undefined || it.completed.rank <= rank) return [it];
@@ -57,11 +61,11 @@ export function upTo(operations: readonly Operation[], rank: number): readonly O
   });
 }
 
-export function mustHappen(operation: Operation): boolean {
+export function isDeterminate(operation: Operation): boolean {
   return operation.outcome === 'ok' || operation.outcome === 'fail';
 }
 
 export function endOf(operation: Operation): number {
-  const end = mustHappen(operation) ? operation.completed?.rank : undefined;
+  const end = isDeterminate(operation) ? operation.completed?.rank : undefined;
   return end ?? Number.POSITIVE_INFINITY;
 }

@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import { checkHistory, readJsonlHistory } from '../../../../src/lab/check/checker/index.ts';
 import { isDeep } from '../../../support/tiers.ts';
 import { isLinearizable } from './oracle.ts';
-import { plainSearch } from './plain-search.ts';
+import { wingGongSearch } from './plain-search.ts';
 import { randomHistory } from './random.ts';
 import { type InjectedAnomaly, simulatedHistory } from './simulated.ts';
 
@@ -15,9 +15,9 @@ test('the reference Wing-Gong search agrees with brute force on 1,000 small hist
     const load = { operations: 7, processes: 3, values: 2, refusal: 0.1, reads: 0.4, cas: 0.3 };
     const lines = randomHistory(seed, { ...load, info: 0.2, lie: seed % 2 === 0 ? 0 : 0.3 });
     const operations = readJsonlHistory(lines).keys[0]?.operations ?? [];
-    const truth = isLinearizable(operations, false);
-    assert.equal(plainSearch(operations, never), truth, `seed ${seed}`);
-    counts[truth ? 'valid' : 'invalid'] += 1;
+    const expected = isLinearizable(operations, false);
+    assert.equal(wingGongSearch(operations, never), expected, `seed ${seed}`);
+    counts[expected ? 'valid' : 'invalid'] += 1;
   }
   assert.ok(counts.valid > 500 && counts.invalid > 100, JSON.stringify(counts));
 });
@@ -26,9 +26,13 @@ const histories = isDeep ? 900 : 200;
 
 test(`the checker agrees with the reference Wing-Gong search on ${histories} histories of 100 operations`, () => {
   const counts = { valid: 0, invalid: 0, unknown: 0 };
-  const ways: readonly (InjectedAnomaly | undefined)[] = [undefined, 'stale read', 'double cas'];
+  const anomalies: readonly (InjectedAnomaly | undefined)[] = [
+    undefined,
+    'stale read',
+    'double cas',
+  ];
   for (let seed = 0; seed < histories; seed += 1) {
-    const anomaly = ways[seed % 3];
+    const anomaly = anomalies[seed % 3];
     const lines = simulatedHistory({
       seed,
       operations: 100,
@@ -41,9 +45,9 @@ test(`the checker agrees with the reference Wing-Gong search on ${histories} his
     });
     if (lines === undefined) continue;
     const history = readJsonlHistory(lines);
-    const truth = plainSearch(history.keys[0]?.operations ?? [], never);
+    const expected = wingGongSearch(history.keys[0]?.operations ?? [], never);
     const { verdict } = checkHistory(history);
-    assert.equal(verdict, truth ? 'valid' : 'invalid', `seed ${seed}`);
+    assert.equal(verdict, expected ? 'valid' : 'invalid', `seed ${seed}`);
     counts[verdict] += 1;
   }
   assert.ok(counts.valid > histories / 5 && counts.invalid > histories / 9, JSON.stringify(counts));

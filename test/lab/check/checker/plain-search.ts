@@ -5,7 +5,7 @@
  */
 
 import type { Contents, Operation } from '../../../../src/lab/check/checker/index.ts';
-import { apply, endOf, mustHappen } from './oracle.ts';
+import { apply, endOf, isDeterminate } from './oracle.ts';
 
 /** An invocation or completion in a linked list, from which linearized operations are unlinked. */
 interface Entry {
@@ -20,42 +20,42 @@ interface Entry {
 
 /**
  * Whether the operations on one key are linearizable, ignoring failed operations. Gives up and returns undefined once
- * `isLate` returns true.
+ * `isTimedOut` returns true.
  */
-export function plainSearch(
+export function wingGongSearch(
   operations: readonly Operation[],
-  isLate: () => boolean,
+  isTimedOut: () => boolean,
 ): boolean | undefined {
   const happened = operations.filter((it) => it.outcome !== 'fail');
   const head = listOf(happened);
   const seen = new Map<string, Set<bigint>>();
-  const placed: { readonly entry: Entry; readonly held: Contents }[] = [];
-  let owed = happened.filter(mustHappen).length;
+  const stack: { readonly entry: Entry; readonly contents: Contents }[] = [];
+  let remaining = happened.filter(isDeterminate).length;
   let done = 0n;
-  let held: Contents = { kind: 'absent' };
+  let contents: Contents = { kind: 'absent' };
   let entry = head.next;
-  for (let steps = 1; owed > 0; steps += 1) {
-    if (steps % 1024 === 0 && isLate()) return undefined;
+  for (let steps = 1; remaining > 0; steps += 1) {
+    if (steps % 1024 === 0 && isTimedOut()) return undefined;
     if (entry?.isInvocation && entry.operation !== undefined) {
-      const after = apply(entry.operation, held);
-      if (after === undefined || !remember(seen, after, done | entry.bit)) {
+      const after = apply(entry.operation, contents);
+      if (after === undefined || !markVisited(seen, after, done | entry.bit)) {
         entry = entry.next;
         continue;
       }
-      placed.push({ entry, held });
-      held = after;
+      stack.push({ entry, contents });
+      contents = after;
       done |= entry.bit;
-      if (entry.completion !== undefined) owed -= 1;
+      if (entry.completion !== undefined) remaining -= 1;
       unlink(entry);
       entry = head.next;
       continue;
     }
     // No candidate remains before the next completion or the end of the list, so backtrack.
-    const last = placed.pop();
+    const last = stack.pop();
     if (last === undefined) return false;
-    held = last.held;
+    contents = last.contents;
     done ^= last.entry.bit;
-    if (last.entry.completion !== undefined) owed += 1;
+    if (last.entry.completion !== undefined) remaining += 1;
     relink(last.entry);
     entry = last.entry.next;
   }
@@ -63,8 +63,8 @@ export function plainSearch(
 }
 
 /** Memoizes a (value, linearized set) pair. Returns false if it was already visited. */
-function remember(seen: Map<string, Set<bigint>>, held: Contents, done: bigint): boolean {
-  const name = held.kind === 'absent' ? 'absent' : `value ${held.value}`;
+function markVisited(seen: Map<string, Set<bigint>>, contents: Contents, done: bigint): boolean {
+  const name = contents.kind === 'absent' ? 'absent' : `value ${contents.value}`;
   const sets = seen.get(name) ?? new Set<bigint>();
   if (sets.has(done)) return false;
   seen.set(name, sets.add(done));
@@ -78,7 +78,7 @@ function listOf(operations: readonly Operation[]): Entry {
     const bit = 1n << BigInt(at);
     const { rank } = operation.invoked;
     const invocation: Entry = { operation, bit, isInvocation: true, ...none };
-    if (!mustHappen(operation)) return [{ entry: invocation, rank }];
+    if (!isDeterminate(operation)) return [{ entry: invocation, rank }];
     const completion: Entry = { operation, bit, isInvocation: false, ...none };
     return [
       { entry: { ...invocation, completion }, rank },

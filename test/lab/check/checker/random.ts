@@ -11,7 +11,7 @@ export function seeded(seed: number): () => number {
   };
 }
 
-export interface Load {
+export interface RandomHistoryOptions {
   readonly operations: number;
   readonly processes: number;
   /** Values range from 0 to `values - 1`. */
@@ -27,29 +27,29 @@ export interface Load {
   readonly cas: number;
 }
 
-interface Running {
+interface PendingOperation {
   readonly f: 'read' | 'write' | 'cas';
   readonly value: unknown;
   /** The response, set once the operation has taken effect or been rejected. */
-  answer: { type: 'ok' | 'fail'; value?: unknown; error?: unknown } | undefined;
+  response: { type: 'ok' | 'fail'; value?: unknown; error?: unknown } | undefined;
 }
 
 /**
  * Simulates clients of an atomic register, and returns the lines of their history. Without fabricated responses, the
  * history is linearizable, even in strict mode.
  */
-export function randomHistory(seed: number, load: Load): string[] {
+export function randomHistory(seed: number, load: RandomHistoryOptions): string[] {
   const random = seeded(seed);
   const below = (n: number): number => Math.floor(random() * n);
   const value = (): number | null => (load.lie > 0 && random() < 0.1 ? null : below(load.values));
   const lines: string[] = [];
-  const running = new Map<number, Running>();
+  const running = new Map<number, PendingOperation>();
   const free = Array.from({ length: load.processes }, (_, process) => process);
   let nextProcess = load.processes;
   let register: unknown;
   let invoked = 0;
 
-  const emit = (process: number, type: string, it: Running, more: object = {}): void => {
+  const emit = (process: number, type: string, it: PendingOperation, more: object = {}): void => {
     const time = lines.length * 1_000_000;
     const event = { process, type, f: it.f, key: 'k', value: it.value, time, ...more };
     lines.push(JSON.stringify(event));
@@ -59,43 +59,43 @@ export function randomHistory(seed: number, load: Load): string[] {
     const kind = random();
     const f = kind < load.reads ? 'read' : kind < load.reads + load.cas ? 'cas' : 'write';
     const argument = f === 'read' ? null : f === 'cas' ? [value(), value()] : value();
-    const it: Running = { f, value: argument, answer: undefined };
+    const it: PendingOperation = { f, value: argument, response: undefined };
     running.set(process, it);
     emit(process, 'invoke', it);
     invoked += 1;
   };
-  const happen = (it: Running): void => {
-    if (random() < load.refusal) it.answer = { type: 'fail', error: 11 };
+  const takeEffect = (it: PendingOperation): void => {
+    if (random() < load.refusal) it.response = { type: 'fail', error: 11 };
     else if (it.f === 'write') {
       register = it.value;
-      it.answer = { type: 'ok' };
+      it.response = { type: 'ok' };
     } else if (it.f === 'read') {
       const absent = register === undefined;
-      if (absent && random() < 0.5) it.answer = { type: 'fail', error: [20, 'no such key'] };
-      else it.answer = { type: 'ok', value: register ?? null };
+      if (absent && random() < 0.5) it.response = { type: 'fail', error: [20, 'no such key'] };
+      else it.response = { type: 'ok', value: register ?? null };
     } else {
       const [from, to] = Array.isArray(it.value) ? it.value : [];
       if ((register ?? null) === from) {
         register = to;
-        it.answer = { type: 'ok' };
+        it.response = { type: 'ok' };
       } else
-        it.answer = { type: 'fail', error: register === undefined ? 20 : 'precondition-failed' };
+        it.response = { type: 'fail', error: register === undefined ? 20 : 'precondition-failed' };
     }
     if (random() >= load.lie) return;
     const lie = random();
-    if (it.f === 'read') it.answer = { type: 'ok', value: value() };
-    else if (lie < 0.5) it.answer = { type: 'ok' };
-    else it.answer = { type: 'fail', error: lie < 0.75 ? 22 : { code: 20, text: 'gone' } };
+    if (it.f === 'read') it.response = { type: 'ok', value: value() };
+    else if (lie < 0.5) it.response = { type: 'ok' };
+    else it.response = { type: 'fail', error: lie < 0.75 ? 22 : { code: 20, text: 'gone' } };
   };
-  const complete = (process: number, it: Running): void => {
+  const complete = (process: number, it: PendingOperation): void => {
     running.delete(process);
-    if (it.answer === undefined || random() < load.info) {
+    if (it.response === undefined || random() < load.info) {
       if (random() < 0.5) emit(process, 'info', it);
       free.push(nextProcess);
       nextProcess += 1;
       return;
     }
-    const { type, ...more } = it.answer;
+    const { type, ...more } = it.response;
     emit(process, type, it, more);
     free.push(process);
   };
@@ -105,8 +105,8 @@ export function randomHistory(seed: number, load: Load): string[] {
     const [process, it] = [...running][below(running.size)] ?? [];
     if (it === undefined || process === undefined) invoke();
     else if (choice < 0.34 && invoked < load.operations && free.length > 0) invoke();
-    else if (choice < 0.67 && it.answer === undefined) happen(it);
-    else if (it.answer !== undefined || random() < load.info) complete(process, it);
+    else if (choice < 0.67 && it.response === undefined) takeEffect(it);
+    else if (it.response !== undefined || random() < load.info) complete(process, it);
   }
   return lines;
 }

@@ -10,8 +10,8 @@ import {
   type SetRead,
 } from '../../../../src/lab/check/checker/index.ts';
 import { createRandom, nextInteger, type Random } from '../../../../src/raft/index.ts';
-import { canBeOrdered, overlappingCalls, stepOf } from './all-orders.ts';
-import { drawnSet } from './drawn-calls.ts';
+import { hasLinearization, overlappingCalls, stepOf } from './all-orders.ts';
+import { setTimeline } from './drawn-calls.ts';
 
 const scenarios: readonly (readonly [title: string, kind: string | null, ...diagram: string[]])[] =
   [
@@ -55,9 +55,9 @@ const scenarios: readonly (readonly [title: string, kind: string | null, ...diag
     ['an acknowledged element is never read afterwards', null, '|-read-| |-add 1-| |-add 2-|'],
   ];
 
-for (const [shows, kind, ...drawing] of scenarios) {
-  test(`set linearizability: ${shows} (${kind === null ? 'valid' : `violation "${kind}"`})`, () => {
-    const history = drawnSet(...drawing);
+for (const [title, kind, ...diagram] of scenarios) {
+  test(`set linearizability: ${title} (${kind === null ? 'valid' : `violation "${kind}"`})`, () => {
+    const history = setTimeline(...diagram);
     assert.equal(findSetDisorder(history)?.kind ?? null, kind);
     assert.equal(isLinearizable(history), kind === null, 'brute force agrees');
   });
@@ -95,20 +95,20 @@ function randomHistory(random: Random): SetHistory {
     } else reads.push({ ...call, elements: [] });
   }
   const added = [...new Set(adds.map(({ element }) => element))];
-  const some = (): string[] => added.filter(() => nextInteger(random, 0, 2) === 0);
-  return { adds, reads: reads.map((read) => ({ ...read, elements: some() })) };
+  const randomSubset = (): string[] => added.filter(() => nextInteger(random, 0, 2) === 0);
+  return { adds, reads: reads.map((read) => ({ ...read, elements: randomSubset() })) };
 }
 
 function isLinearizable({ adds, reads }: SetHistory): boolean {
-  type Held = ReadonlySet<string>;
-  return canBeOrdered<Held>(new Set(), [
+  type Elements = ReadonlySet<string>;
+  return hasLinearization<Elements>(new Set(), [
     ...adds
       .filter(({ outcome }) => outcome !== 'fail')
-      .map((add) => stepOf<Held>(add, (held) => new Set([...held, add.element]))),
+      .map((add) => stepOf<Elements>(add, (state) => new Set([...state, add.element]))),
     ...reads.map(({ elements, ...read }) =>
-      stepOf<Held>(read, (held) => {
-        const isSame = elements.length === held.size && elements.every((it) => held.has(it));
-        return isSame ? held : undefined;
+      stepOf<Elements>(read, (state) => {
+        const isSame = elements.length === state.size && elements.every((it) => state.has(it));
+        return isSame ? state : undefined;
       }),
     ),
   ]);

@@ -5,7 +5,7 @@
 
 import { seeded } from './random.ts';
 
-export interface Simulated {
+export interface SimulatedHistoryOptions {
   readonly seed: number;
   readonly operations: number;
   readonly clients: number;
@@ -29,7 +29,7 @@ export interface Simulated {
  */
 export type InjectedAnomaly = 'stale read' | 'double cas';
 
-interface Running {
+interface SimulatedOperation {
   readonly process: number;
   readonly key: number;
   readonly f: 'read' | 'write' | 'cas';
@@ -38,46 +38,52 @@ interface Running {
   readonly completed: number;
   readonly info: boolean;
   argument: unknown;
-  answer: { readonly type: 'ok' | 'fail' | 'info'; readonly value?: unknown; error?: unknown };
+  response: { readonly type: 'ok' | 'fail' | 'info'; readonly value?: unknown; error?: unknown };
 }
 
-interface Moment {
+interface ScheduledEvent {
   readonly time: number;
-  readonly it: Running;
+  readonly it: SimulatedOperation;
   readonly act: 'invoke' | 'happen' | 'complete';
 }
 
 /** A past value of a key, and the operations that wrote and overwrote it. */
-interface Held {
+interface Version {
   readonly value: number;
-  readonly by: Running | undefined;
-  until: Running | undefined;
+  readonly writer: SimulatedOperation | undefined;
+  overwriter: SimulatedOperation | undefined;
 }
 
 /** Returns the lines of a history, or undefined if the requested anomaly could not be injected. */
-export function simulatedHistory(options: Simulated): readonly string[] | undefined {
-  const moments = momentsOf(options);
-  const simulation = new Simulation(options, moments.at(-1)?.time ?? 0);
-  for (const { it, act, time } of moments) simulation[act](it, time);
+export function simulatedHistory(options: SimulatedHistoryOptions): readonly string[] | undefined {
+  const events = scheduleEvents(options);
+  const simulation = new Simulation(options, events.at(-1)?.time ?? 0);
+  for (const { it, act, time } of events) simulation[act](it, time);
   return simulation.isDone ? simulation.lines : undefined;
 }
 
 /** Schedules the events of all operations. */
-function momentsOf({ seed, operations, clients, keys = 1, ...options }: Simulated): Moment[] {
+function scheduleEvents({
+  seed,
+  operations,
+  clients,
+  keys = 1,
+  ...options
+}: SimulatedHistoryOptions): ScheduledEvent[] {
   const { reads = 1 / 3, cas = 1 / 3, info = 0 } = options;
   const random = seeded(seed);
-  const moments: Moment[] = [];
+  const events: ScheduledEvent[] = [];
   const free = Array.from({ length: clients }, () => random());
   const processes = free.map((_, client) => client);
   let nextProcess = clients;
   for (let i = 0; i < operations; i += 1) {
     const client = i % clients;
     const invoked = free[client] ?? 0;
-    const takes = random() < 0.05 ? 1 + random() * 10 : 0.5 + random();
-    const completed = invoked + takes;
+    const duration = random() < 0.05 ? 1 + random() * 10 : 0.5 + random();
+    const completed = invoked + duration;
     const kind = random();
     const isInfo = random() < info;
-    const it: Running = {
+    const it: SimulatedOperation = {
       process: processes[client] ?? 0,
       client,
       key: Math.floor(random() * keys),
@@ -86,32 +92,32 @@ function momentsOf({ seed, operations, clients, keys = 1, ...options }: Simulate
       completed,
       info: isInfo,
       argument: null,
-      answer: { type: 'info' },
+      response: { type: 'info' },
     };
-    moments.push({ time: invoked, it, act: 'invoke' }, { time: completed, it, act: 'complete' });
+    events.push({ time: invoked, it, act: 'invoke' }, { time: completed, it, act: 'complete' });
     const late = isInfo && random() < 0.5;
     const never = isInfo && !late && random() < 0.5;
-    const happens = invoked + takes * random() * (late ? 20 : 1);
-    if (!never) moments.push({ time: happens, it, act: 'happen' });
+    const effectTime = invoked + duration * random() * (late ? 20 : 1);
+    if (!never) events.push({ time: effectTime, it, act: 'happen' });
     free[client] = completed + random() * 0.1;
     if (!isInfo) continue;
     processes[client] = nextProcess;
     nextProcess += 1;
   }
-  return moments.sort((a, b) => a.time - b.time);
+  return events.sort((a, b) => a.time - b.time);
 }
 
 class Simulation {
   readonly lines: string[] = [];
-  readonly #options: Simulated;
+  readonly #options: SimulatedHistoryOptions;
   readonly #random: () => number;
   readonly #injectFrom: number;
-  readonly #held = new Map<number, Held[]>();
+  readonly #versions = new Map<number, Version[]>();
   readonly #seen = new Map<string, unknown>();
   #nextValue = 0;
   #hasInjected = false;
 
-  constructor(options: Simulated, end: number) {
+  constructor(options: SimulatedHistoryOptions, end: number) {
     this.#options = options;
     this.#random = seeded(options.seed + 1);
     this.#injectFrom = end / 4;
@@ -121,57 +127,58 @@ class Simulation {
     return this.#hasInjected || this.#options.anomaly === undefined;
   }
 
-  invoke(it: Running): void {
+  invoke(it: SimulatedOperation): void {
     const last = this.#seen.get(`${it.client} ${it.key}`) ?? null;
     const unique = this.#options.values === 'unique';
-    if (it.f === 'write') it.argument = this.#value();
-    if (it.f === 'cas') it.argument = [unique ? last : this.#value(), this.#value()];
+    if (it.f === 'write') it.argument = this.#generateValue();
+    if (it.f === 'cas')
+      it.argument = [unique ? last : this.#generateValue(), this.#generateValue()];
     this.#emit(it, 'invoke', it.argument);
   }
 
-  happen(it: Running, time: number): void {
+  happen(it: SimulatedOperation, time: number): void {
     const history = this.#historyOf(it.key);
     const now = history.at(-1)?.value ?? null;
     if (!this.isDone && time > this.#injectFrom && !it.info) {
       this.#hasInjected = this.#injectAnomaly(it, history);
       if (this.#hasInjected) return;
     }
-    it.answer = { type: 'ok', value: it.f === 'read' ? now : it.argument };
+    it.response = { type: 'ok', value: it.f === 'read' ? now : it.argument };
     if (it.f === 'write') this.#set(it, Number(it.argument));
     else if (it.f === 'cas' && Array.isArray(it.argument)) {
       const [from, to] = it.argument;
       if (now === from) this.#set(it, to);
-      else it.answer = { type: 'fail', error: now === null ? 20 : 22 };
+      else it.response = { type: 'fail', error: now === null ? 20 : 22 };
     }
   }
 
-  complete(it: Running): void {
-    const { answer, info } = it;
-    const type = info ? 'info' : answer.type;
-    const value = type === 'ok' ? answer.value : it.argument;
-    this.#emit(it, type, value, answer.error);
-    if (type !== 'ok') return this.#see(it, null);
-    this.#see(it, Array.isArray(value) ? value[1] : value);
+  complete(it: SimulatedOperation): void {
+    const { response, info } = it;
+    const type = info ? 'info' : response.type;
+    const value = type === 'ok' ? response.value : it.argument;
+    this.#emit(it, type, value, response.error);
+    if (type !== 'ok') return this.#recordSeen(it, null);
+    this.#recordSeen(it, Array.isArray(value) ? value[1] : value);
   }
 
-  #injectAnomaly(it: Running, history: readonly Held[]): boolean {
+  #injectAnomaly(it: SimulatedOperation, history: readonly Version[]): boolean {
     const { anomaly, values } = this.#options;
-    const stale = (held: Held): boolean => isOver(held, it);
-    const taken = ({ value, until }: Held): boolean =>
+    const stale = (version: Version): boolean => isOverwrittenBefore(version, it);
+    const taken = ({ value, overwriter }: Version): boolean =>
       Array.isArray(it.argument) &&
       it.argument[0] === value &&
-      until?.f === 'cas' &&
-      !until.info &&
-      (values === 'unique' || until === history.at(-1)?.by);
+      overwriter?.f === 'cas' &&
+      !overwriter.info &&
+      (values === 'unique' || overwriter === history.at(-1)?.writer);
     switch (it.f) {
       case 'read': {
-        const held = anomaly === 'stale read' ? history.findLast(stale) : undefined;
-        if (held !== undefined) it.answer = { type: 'ok', value: held.value };
-        return held !== undefined;
+        const version = anomaly === 'stale read' ? history.findLast(stale) : undefined;
+        if (version !== undefined) it.response = { type: 'ok', value: version.value };
+        return version !== undefined;
       }
       case 'cas':
         if (anomaly !== 'double cas' || history.findLast(taken) === undefined) return false;
-        it.answer = { type: 'ok', value: it.argument };
+        it.response = { type: 'ok', value: it.argument };
         if (Array.isArray(it.argument)) this.#set(it, it.argument[1]);
         return true;
       case 'write':
@@ -179,41 +186,47 @@ class Simulation {
     }
   }
 
-  #set(it: Running, value: number): void {
+  #set(it: SimulatedOperation, value: number): void {
     const history = this.#historyOf(it.key);
     const last = history.at(-1);
-    if (last !== undefined) last.until = it;
-    history.push({ value, by: it, until: undefined });
+    if (last !== undefined) last.overwriter = it;
+    history.push({ value, writer: it, overwriter: undefined });
   }
 
-  #historyOf(key: number): Held[] {
-    let history = this.#held.get(key);
+  #historyOf(key: number): Version[] {
+    let history = this.#versions.get(key);
     if (history === undefined) {
       history = [];
-      this.#held.set(key, history);
+      this.#versions.set(key, history);
     }
     return history;
   }
 
-  #see(it: Running, value: unknown): void {
+  #recordSeen(it: SimulatedOperation, value: unknown): void {
     this.#seen.set(`${it.client} ${it.key}`, value);
   }
 
-  #value(): number {
+  #generateValue(): number {
     const { values } = this.#options;
     if (values !== 'unique') return Math.floor(this.#random() * values);
     this.#nextValue += 1;
     return this.#nextValue;
   }
 
-  #emit({ process, f, key }: Running, type: string, value: unknown, error?: unknown): void {
+  #emit(
+    { process, f, key }: SimulatedOperation,
+    type: string,
+    value: unknown,
+    error?: unknown,
+  ): void {
     const time = this.lines.length * 1000;
     this.lines.push(JSON.stringify({ process, type, f, key, value, time, error }));
   }
 }
 
 /** Whether the operations' intervals prove that a value was overwritten before `it` began. */
-function isOver({ by, until }: Held, it: Running): boolean {
-  if (by === undefined || until === undefined || by.info || until.info) return false;
-  return by.completed < until.invoked && until.completed < it.invoked;
+function isOverwrittenBefore({ writer, overwriter }: Version, it: SimulatedOperation): boolean {
+  if (writer === undefined || overwriter === undefined || writer.info || overwriter.info)
+    return false;
+  return writer.completed < overwriter.invoked && overwriter.completed < it.invoked;
 }

@@ -1,7 +1,7 @@
 /** Parses register histories from ASCII timelines. */
 
 import { type History, readJsonlHistory } from '../../../../src/lab/check/checker/index.ts';
-import { drawnCalls } from './drawn-calls.ts';
+import { parseTimelineCalls } from './drawn-calls.ts';
 
 /**
  * Parses an ASCII timeline of `read`, `write` and `cas` operations. Values are JSON without spaces:
@@ -10,7 +10,7 @@ import { drawnCalls } from './drawn-calls.ts';
  *          |--read--?   |--read 1--|       |--write 3-->
  */
 export function timeline(...processes: readonly string[]): History {
-  const events = drawnCalls(...processes).flatMap((call) => {
+  const events = parseTimelineCalls(...processes).flatMap((call) => {
     const { process, f, text, code, outcome, invoked, completed } = call;
     const values = text === '' ? [] : text.split(/ +/).map((it) => JSON.parse(it));
     const value = f === 'cas' ? values : (values[0] ?? null);

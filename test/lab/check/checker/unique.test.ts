@@ -1,11 +1,11 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { findRepeatedIds } from '../../../../src/lab/check/checker/index.ts';
-import { drawnIds } from './drawn-calls.ts';
+import { idTimeline } from './drawn-calls.ts';
 
 test('findRepeatedIds reports a duplicate ID with all operations that returned it', () => {
-  const given = drawnIds('|-id a-|  |-id b-|   |-id a-|', '  |-id c-|   |-id a-|');
-  const repeated = findRepeatedIds(given).map(({ id, calls }) => [
+  const ids = idTimeline('|-id a-|  |-id b-|   |-id a-|', '  |-id c-|   |-id a-|');
+  const repeated = findRepeatedIds(ids).map(({ id, calls }) => [
     id,
     ...calls.map(({ process }) => process),
   ]);
@@ -13,5 +13,5 @@ test('findRepeatedIds reports a duplicate ID with all operations that returned i
 });
 
 test('findRepeatedIds accepts distinct IDs, and ignores operations without a response', () => {
-  assert.deepEqual(findRepeatedIds(drawnIds('|-id a-|  |-id b-?', '  |-id b-| |-id c-x')), []);
+  assert.deepEqual(findRepeatedIds(idTimeline('|-id a-|  |-id b-?', '  |-id b-| |-id c-x')), []);
 });

@@ -9,10 +9,10 @@ test('lastCommandAfter ignores non-command entries appended in the same step', (
   const entry = (index: number, kind: string): unknown => ({ kind, index, term: 1 });
   const viewOf = (...entries: unknown[]): RaftView =>
     ({ log: { baseIndex: 3, entries } }) as unknown as RaftView;
-  const watch = new NodeTracker('n1');
+  const tracker = new NodeTracker('n1');
   const proposed = entry(5, 'command');
-  watch.diffLog(viewOf(entry(4, 'command'), proposed, entry(6, 'membership')));
-  assert.equal(watch.lastCommandAfter(4), proposed);
+  tracker.diffLog(viewOf(entry(4, 'command'), proposed, entry(6, 'membership')));
+  assert.equal(tracker.lastCommandAfter(4), proposed);
   // The leader refused a command in a step that also appended a membership.
-  assert.equal(watch.lastCommandAfter(5), undefined);
+  assert.equal(tracker.lastCommandAfter(5), undefined);
 });

@@ -9,7 +9,7 @@ import { isDeep } from '../../../support/tiers.ts';
 import { World } from './world.ts';
 
 /** A compile-time check that the core's types are assignable to the specification's views. */
-export const fits: {
+export const assignableViews: {
   readonly view: (view: RaftView) => NodeView;
   readonly input: (input: Input<unknown>) => InputView;
   readonly effect: (effect: Effect<unknown>) => EffectView;

@@ -25,24 +25,24 @@ interface Tampering {
 }
 
 class TamperedSpecification extends Specification {
-  readonly #lie: Tampering;
-  hasLied = false;
+  readonly #tampering: Tampering;
+  hasTampered = false;
 
   constructor(options: SpecificationOptions, tampering: Tampering) {
     super(options);
-    this.#lie = tampering;
+    this.#tampering = tampering;
   }
 
   override stepped(node: string, input: InputView, view: NodeView): void {
-    const changed = this.hasLied ? null : (this.#lie.view?.(view, input) ?? null);
-    this.hasLied ||= changed !== null;
+    const changed = this.hasTampered ? null : (this.#tampering.view?.(view, input) ?? null);
+    this.hasTampered ||= changed !== null;
     super.stepped(node, input, changed ?? view);
   }
 
   override drained(node: string, effects: readonly EffectView[], view: NodeView): void {
     const shown = effects.flatMap((effect) => {
-      const changed = this.hasLied ? null : (this.#lie.effect?.(effect) ?? null);
-      this.hasLied ||= changed !== null;
+      const changed = this.hasTampered ? null : (this.#tampering.effect?.(effect) ?? null);
+      this.hasTampered ||= changed !== null;
       return changed ?? [effect];
     });
     super.drained(node, shown, view);
@@ -50,7 +50,7 @@ class TamperedSpecification extends Specification {
 }
 
 /** Runs random clusters until one violates a rule, and returns that rule. */
-function brokenRule(options: WorldOptions, disturb: (world: World) => void = () => {}): string {
+function violatedRule(options: WorldOptions, disturb: (world: World) => void = () => {}): string {
   for (let seed = 1; seed <= 60; seed++) {
     const world = new World(seed, options);
     try {
@@ -71,7 +71,7 @@ const tamperedWith = (tampering: Tampering): WorldOptions => ({
 });
 
 /** Tampers with the messages of one kind. */
-function aboutMessage<K extends MessageView['kind']>(
+function tamperWithMessage<K extends MessageView['kind']>(
   kind: K,
   change: (message: Extract<MessageView, { kind: K }>) => MessageView | null,
 ): Tampering {
@@ -180,47 +180,50 @@ const tamperings: { readonly [rule: string]: Tampering } = {
           }
         : null,
   },
-  'a vote is durable before the response is sent': aboutMessage('voteResponse', (message) =>
+  'a vote is durable before the response is sent': tamperWithMessage('voteResponse', (message) =>
     message.granted ? null : { ...message, granted: true },
   ),
-  'a follower acknowledges only entries known to match the leader': aboutMessage(
+  'a follower acknowledges only entries known to match the leader': tamperWithMessage(
     'heartbeatResponse',
     (message) => ({
       ...message,
       matchIndex: message.matchIndex + 1000,
     }),
   ),
-  'a response echoes only a round that was received': aboutMessage('appendResponse', (message) => ({
-    ...message,
-    round: message.round + 1,
-  })),
-  'a leader announces only an index that it has committed': aboutMessage(
+  'a response echoes only a round that was received': tamperWithMessage(
+    'appendResponse',
+    (message) => ({
+      ...message,
+      round: message.round + 1,
+    }),
+  ),
+  'a leader announces only an index that it has committed': tamperWithMessage(
     'heartbeatRequest',
     (message) => ({
       ...message,
       commitIndex: message.commitIndex + 1,
     }),
   ),
-  'an append has the term of the preceding entry': aboutMessage('appendRequest', (message) =>
+  'an append has the term of the preceding entry': tamperWithMessage('appendRequest', (message) =>
     message.prevIndex === 0 ? null : { ...message, prevTerm: message.prevTerm + 1 },
   ),
-  'the entries of an append match the log': aboutMessage('appendRequest', (message) =>
+  'the entries of an append match the log': tamperWithMessage('appendRequest', (message) =>
     message.entries.length === 0
       ? null
       : { ...message, entries: message.entries.map((entry) => ({ ...entry, term: 1000 })) },
   ),
-  'a vote request has the term and last log position of its sender': aboutMessage(
+  'a vote request has the term and last log position of its sender': tamperWithMessage(
     'voteRequest',
     (message) => ({
       ...message,
       lastLogIndex: message.lastLogIndex + 1,
     }),
   ),
-  'a message carries the current term': aboutMessage('newerTerm', (message) => ({
+  'a message carries the current term': tamperWithMessage('newerTerm', (message) => ({
     ...message,
     term: message.term + 1,
   })),
-  'only the leader of a term sends leader messages': aboutMessage(
+  'only the leader of a term sends leader messages': tamperWithMessage(
     'voteResponse',
     ({ from, to, term }) => ({
       kind: 'timeoutNow',
@@ -260,7 +263,7 @@ const tamperings: { readonly [rule: string]: Tampering } = {
 
 for (const [rule, tampering] of Object.entries(tamperings)) {
   test(`the specification detects a violation of "${rule}"`, () => {
-    assert.equal(brokenRule(tamperedWith(tampering)), rule);
+    assert.equal(violatedRule(tamperedWith(tampering)), rule);
   });
 }
 
@@ -292,7 +295,10 @@ const alterations: {
 for (const [what, change] of Object.entries(alterations)) {
   test(`the specification detects a network that alters ${what}`, () => {
     const alter: WorldOptions['alter'] = (message) => change(message) ?? message;
-    assert.equal(brokenRule({ alter }), 'the network delivers only what was sent, as it was sent');
+    assert.equal(
+      violatedRule({ alter }),
+      'the network delivers only what was sent, as it was sent',
+    );
   });
 }
 
@@ -304,10 +310,10 @@ test('the specification detects a network that alters a command', () => {
     );
     return { ...message, entries };
   };
-  assert.equal(brokenRule({ alter }), 'an entry matches the one that its leader created');
+  assert.equal(violatedRule({ alter }), 'an entry matches the one that its leader created');
 });
 
-const restart = 'a node restarts with the state on its disk';
+const restartRule = 'a node restarts with the state on its disk';
 
 test('the specification detects a disk that loses a durable entry', () => {
   const forget = (world: World) => {
@@ -316,7 +322,7 @@ test('the specification detects a disk that loses a durable entry', () => {
     node.durable.entries.pop();
     node.crash(0, 0);
   };
-  assert.equal(brokenRule({}, forget), restart);
+  assert.equal(violatedRule({}, forget), restartRule);
 });
 
 test('the specification detects a disk that loses a durable vote', () => {
@@ -326,7 +332,7 @@ test('the specification detects a disk that loses a durable vote', () => {
     node.durable.hardState = { ...node.durable.hardState, votedFor: null };
     node.crash(0, 0);
   };
-  assert.equal(brokenRule({}, forget), restart);
+  assert.equal(violatedRule({}, forget), restartRule);
 });
 
 test('the specification detects a disk that loses its snapshot and starts empty', () => {
@@ -338,7 +344,7 @@ test('the specification detects a disk that loses its snapshot and starts empty'
       node.crash(0, 0);
     }
   };
-  assert.equal(brokenRule({}, forget), restart);
+  assert.equal(violatedRule({}, forget), restartRule);
 });
 
 test('the specification detects a disk that restores truncated entries', () => {
@@ -350,7 +356,7 @@ test('the specification detects a disk that restores truncated entries', () => {
       node.crash(0, 0);
     }
   };
-  assert.equal(brokenRule({}, revive), restart);
+  assert.equal(violatedRule({}, revive), restartRule);
 });
 
 deepTest('the specification allows a snapshot that was reported as failed to be on disk', () => {
@@ -362,6 +368,6 @@ deepTest('the specification allows a snapshot that was reported as failed to be 
       node.crash(0, 1);
     }
   };
-  assert.equal(brokenRule({}, fail), 'none');
+  assert.equal(violatedRule({}, fail), 'none');
   assert.ok(failures > 20, `only ${failures} snapshot writes failed`);
 });

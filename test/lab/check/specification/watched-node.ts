@@ -26,7 +26,7 @@ export interface Command {
   readonly value: number;
 }
 
-export interface WatchedNodeOptions {
+export interface CheckedNodeOptions {
   readonly id: string;
   readonly voters: readonly string[];
   readonly settings: Settings;
@@ -34,8 +34,8 @@ export interface WatchedNodeOptions {
   readonly specification: Specification;
 }
 
-export class WatchedNode {
-  readonly options: WatchedNodeOptions;
+export class CheckedNode {
+  readonly options: CheckedNodeOptions;
   raft: Raft<Command>;
   /** The state that would be recovered after a crash. */
   readonly durable: DrivenDisk<Command> = new DrivenDisk();
@@ -48,7 +48,7 @@ export class WatchedNode {
   #starts = 0;
   #requests = 0;
 
-  constructor(options: WatchedNodeOptions) {
+  constructor(options: CheckedNodeOptions) {
     this.options = options;
     this.#driver = new Driver({
       disk: this.durable,
@@ -109,8 +109,8 @@ export class WatchedNode {
    */
   crash(writesDone: number, entriesOfNext: number): void {
     const [failed] = this.#failed.splice(0);
-    const isLucky = failed !== undefined && entriesOfNext > 0;
-    if (isLucky) this.durable.saveSnapshot(failed.meta, failed.data);
+    const failedSnapshotSurvives = failed !== undefined && entriesOfNext > 0;
+    if (failedSnapshotSurvives) this.durable.saveSnapshot(failed.meta, failed.data);
     this.options.specification.crashed(this.id);
     for (const write of this.durable.pending.splice(0, writesDone)) this.durable.write(write);
     const [torn] = this.durable.pending.splice(0);

@@ -16,7 +16,7 @@ import {
   nextInteger,
   type Random,
 } from '../../../../src/raft/index.ts';
-import { type Command, WatchedNode } from './watched-node.ts';
+import { CheckedNode, type Command } from './watched-node.ts';
 
 /** Copies a message, as serialization would. */
 export function copyOf<T>(message: T & Message<Command>): T {
@@ -34,10 +34,10 @@ export interface WorldOptions {
 export class World {
   readonly random: Random;
   readonly specification: Specification;
-  readonly nodes: readonly WatchedNode[];
+  readonly nodes: readonly CheckedNode[];
   readonly inFlight: Message<Command>[] = [];
   /** Messages with a long delay. */
-  readonly #late: Message<Command>[] = [];
+  readonly #delayed: Message<Command>[] = [];
   readonly #cut = new Set<string>();
   readonly #rates: { readonly [fault: string]: number };
   readonly #isLockstep: boolean;
@@ -67,20 +67,26 @@ export class World {
     this.#alter = options.alter ?? ((message) => message);
     this.specification = createSpecification({ nodes: ids, voters, doClocksAgree, leaseTicks: 10 });
     this.nodes = ids.map((id, i) => {
-      const own = { ...settings, priority: this.chance(0.8) ? 0 : 1 };
+      const nodeSettings = { ...settings, priority: this.chance(0.8) ? 0 : 1 };
       const { specification } = this;
-      return new WatchedNode({ id, voters, settings: own, seed: seed * 10 + i, specification });
+      return new CheckedNode({
+        id,
+        voters,
+        settings: nodeSettings,
+        seed: seed * 10 + i,
+        specification,
+      });
     });
     this.#rates = {
-      loss: this.draw(0.3),
-      delay: this.draw(0.3),
-      duplication: this.draw(0.3),
-      crash: this.draw(0.02),
-      partition: this.draw(0.03),
-      membership: this.draw(0.04),
-      transfer: this.draw(0.04),
-      unreachable: this.draw(0.05),
-      storageFailure: this.draw(0.003),
+      loss: this.randomRate(0.3),
+      delay: this.randomRate(0.3),
+      duplication: this.randomRate(0.3),
+      crash: this.randomRate(0.02),
+      partition: this.randomRate(0.03),
+      membership: this.randomRate(0.04),
+      transfer: this.randomRate(0.04),
+      unreachable: this.randomRate(0.05),
+      storageFailure: this.randomRate(0.003),
       requests: 0.2 + nextFraction(this.random) / 2,
       delivery: 0.2 + nextFraction(this.random) * 0.8,
       sync: this.chance(0.4) ? 1 : 0.1 + nextFraction(this.random) / 2,
@@ -89,7 +95,7 @@ export class World {
     };
   }
 
-  draw(max: number): number {
+  randomRate(max: number): number {
     return this.chance(0.4) ? 0 : nextFraction(this.random) * max;
   }
 
@@ -120,10 +126,10 @@ export class World {
       if (this.#happens('crash') || (node.hasFailed && this.chance(0.1))) this.#crash(node);
     }
     if (this.#happens('partition')) this.#partition();
-    if (this.#happens('requests')) this.#ask(this.pick(this.nodes));
+    if (this.#happens('requests')) this.#sendRequest(this.pick(this.nodes));
     for (const leader of this.nodes) {
       if (leader.role !== 'leader') continue;
-      if (this.#happens('requests')) this.#ask(leader);
+      if (this.#happens('requests')) this.#sendRequest(leader);
       if (this.#happens('membership')) this.#changeMembership(leader);
       if (this.#happens('transfer')) this.#transfer(leader);
       if (this.#happens('unreachable')) {
@@ -132,7 +138,8 @@ export class World {
     }
     const deliveries = this.inFlight.length;
     for (let i = 0; i < deliveries; i++) if (this.#happens('delivery')) this.#deliver();
-    if (this.#late.length > 0 && this.chance(0.5)) this.#receive(this.#taken(this.#late));
+    if (this.#delayed.length > 0 && this.chance(0.5))
+      this.#receive(this.#takeRandom(this.#delayed));
     for (const node of this.nodes) {
       if (this.#happens('drain')) node.drain();
       for (const message of node.outgoing.splice(0)) this.inFlight.push(message);
@@ -140,7 +147,7 @@ export class World {
     this.inFlight.splice(0, this.inFlight.length - 200);
   }
 
-  #crash(node: WatchedNode): void {
+  #crash(node: CheckedNode): void {
     const done = nextInteger(this.random, 0, node.durable.pending.length + 1);
     node.crash(done, this.chance(0.5) ? 0 : 1);
   }
@@ -154,7 +161,7 @@ export class World {
     }
   }
 
-  #ask(node: WatchedNode): void {
+  #sendRequest(node: CheckedNode): void {
     const requestId = node.requestId();
     if (this.chance(0.6)) {
       const command = { key: 'k', value: nextInteger(this.random, 0, 1000) };
@@ -165,15 +172,17 @@ export class World {
     }
   }
 
-  #changeMembership(leader: WatchedNode): void {
-    const draws = this.nodes.map(({ id }) => ({ id: asNodeId(id), draw: this.chance(0.6) }));
-    const voters = draws.filter(({ draw }) => draw).map(({ id }) => id);
-    const learners = draws.filter(({ draw }) => !draw && this.chance(0.5)).map(({ id }) => id);
+  #changeMembership(leader: CheckedNode): void {
+    const choices = this.nodes.map(({ id }) => ({ id: asNodeId(id), draw: this.chance(0.6) }));
+    const voters = choices.filter(({ draw: randomRate }) => randomRate).map(({ id }) => id);
+    const learners = choices
+      .filter(({ draw: randomRate }) => !randomRate && this.chance(0.5))
+      .map(({ id }) => id);
     if (voters.length === 0) return;
     leader.step({ kind: 'changeMembership', requestId: leader.requestId(), voters, learners });
   }
 
-  #transfer(leader: WatchedNode): void {
+  #transfer(leader: CheckedNode): void {
     const target = asNodeId(this.pick(this.nodes).id);
     leader.step({ kind: 'transferLeadership', requestId: leader.requestId(), target });
   }
@@ -182,13 +191,13 @@ export class World {
     if (this.inFlight.length === 0) return;
     const message = this.#happens('duplication')
       ? this.pick(this.inFlight)
-      : this.#taken(this.inFlight);
+      : this.#takeRandom(this.inFlight);
     if (this.#happens('loss')) return;
-    if (this.#happens('delay')) this.#late.push(message);
+    if (this.#happens('delay')) this.#delayed.push(message);
     else if (!this.#cut.has(`${message.from}>${message.to}`)) this.#receive(message);
   }
 
-  #taken(messages: Message<Command>[]): Message<Command> {
+  #takeRandom(messages: Message<Command>[]): Message<Command> {
     const message = this.pick(messages);
     messages.splice(messages.indexOf(message), 1);
     return message;

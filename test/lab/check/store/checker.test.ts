@@ -152,14 +152,19 @@ const wrong: readonly [
     /returned succeeded=true at revision 4, expected false/,
   ],
 ];
-for (const [what, calls, history, fault] of wrong) {
+for (const [what, calls, history, pattern] of wrong) {
   test(`the store checker detects that ${what}`, () => {
-    assert.match(checkCalls(calls, history).join('\n'), fault);
+    assert.match(checkCalls(calls, history).join('\n'), pattern);
   });
 }
 
 test('the store checker verifies every response in a transaction, including reads of its own writes', () => {
-  const own = keyValue.create({ key: 'b', value: '7.0', createRevision: 5, modRevision: 5 });
+  const writtenPair = keyValue.create({
+    key: 'b',
+    value: '7.0',
+    createRevision: 5,
+    modRevision: 5,
+  });
   const request = txnRequest.create({
     compare: [compare.create({ key: 'a', rangeEnd: 'd', target: 0, result: 1, version: 0 })],
     success: [
@@ -172,11 +177,11 @@ test('the store checker verifies every response in a transaction, including read
     { revision: 5, key: 'c', value: null },
     { revision: 5, key: 'b', value: '7.0' },
   ];
-  const judge = (deleted: number, version: number, history = [...events, ...changed]): string => {
+  const check = (deleted: number, version: number, history = [...events, ...changed]): string => {
     const responses = [
       { responseDeleteRange: deleteRangeResponse.create({ deleted }) },
       { responsePut: putResponse.create({}) },
-      { responseRange: rangeResponse.create({ kvs: [{ ...own, version }], count: 1 }) },
+      { responseRange: rangeResponse.create({ kvs: [{ ...writtenPair, version }], count: 1 }) },
     ].map((operation: Partial<ResponseOp>) => responseOp.create(operation));
     const response = txnResponse.create({ succeeded: true, responses });
     const answer: CallResult = {
@@ -188,12 +193,12 @@ test('the store checker verifies every response in a transaction, including read
     };
     return checkCalls([...writes, call(7, { drawn: request, answer })], history).join();
   };
-  assert.equal(judge(1, 1), '');
-  assert.match(judge(0, 1), /reported that it deleted 0.*, expected that it deleted 1/);
-  assert.match(judge(1, 2), /reported \[b = 7.0 \(version 2/);
-  assert.match(judge(1, 1, events), /acknowledged with revision 5, and is lost/);
+  assert.equal(check(1, 1), '');
+  assert.match(check(0, 1), /reported that it deleted 0.*, expected that it deleted 1/);
+  assert.match(check(1, 2), /reported \[b = 7.0 \(version 2/);
+  assert.match(check(1, 1, events), /acknowledged with revision 5, and is lost/);
   assert.match(
-    judge(1, 1, [...events, ...changed.slice(1)]),
+    check(1, 1, [...events, ...changed.slice(1)]),
     /made the wrong changes in revision 5: b = 7.0(?!, )/,
   );
 });
@@ -201,7 +206,7 @@ test('the store checker verifies every response in a transaction, including read
 test('the store checker requires a watch to receive exactly the events that match its request', () => {
   const filters = [filterTypes.noDelete];
   const request = watchCreateRequest.create({ key: 'b', rangeEnd: 'd', filters });
-  const judge = (seen: readonly StoreEvent[]): number =>
+  const check = (seen: readonly StoreEvent[]): number =>
     checkWatches([{ name: 'w', from: 2, until: 4, seen, request }], events).length;
   const [, , b, deletion, c] = events as [
     StoreEvent,
@@ -210,9 +215,9 @@ test('the store checker requires a watch to receive exactly the events that matc
     StoreEvent,
     StoreEvent,
   ];
-  assert.equal(judge([b, c]), 0);
-  assert.equal(judge([b, deletion, c]), 1);
-  assert.equal(judge([b]), 1);
+  assert.equal(check([b, c]), 0);
+  assert.equal(check([b, deletion, c]), 1);
+  assert.equal(check([b]), 1);
 });
 
 test('the store checker detects missing, duplicated and reordered watch events', () => {
@@ -236,10 +241,10 @@ test('the store checker detects a premature progress notification, and a wrong p
     /got nothing, expected no b of revision 4, despite a progress notification for revision 4/,
   );
   const [first, second] = events as [StoreEvent, StoreEvent];
-  const judge = (before: string | null): string[] =>
+  const check = (before: string | null): string[] =>
     checkWatches([{ ...watched, seen: [first, { ...second, before }] }], events);
-  assert.deepEqual(judge('1.0'), []);
-  assert.match(judge(null).join(), /got the previous value null for a at revision 3, expected 1.0/);
+  assert.deepEqual(check('1.0'), []);
+  assert.match(check(null).join(), /got the previous value null for a at revision 3, expected 1.0/);
 });
 
 test('the store checker compares a range response with the reference model at its revision', () => {
@@ -248,21 +253,27 @@ test('the store checker compares a range response with the reference model at it
     keyValue.create({ key: 'a', value: '2.0', createRevision: 2, modRevision: 3, version: 2 }),
     keyValue.create({ key: 'b', value: '2.1', createRevision: 3, modRevision: 3, version: 1 }),
   ];
-  const judge = (asked: Partial<RangeRequest>, told: Partial<RangeResponse>): string[] => {
-    const request = rangeRequest.create({ key: 'a', rangeEnd: 'd', ...asked });
-    return checkRanges([{ request, response: rangeResponse.create({ header, ...told }) }], events);
+  const check = (
+    requestFields: Partial<RangeRequest>,
+    responseFields: Partial<RangeResponse>,
+  ): string[] => {
+    const request = rangeRequest.create({ key: 'a', rangeEnd: 'd', ...requestFields });
+    return checkRanges(
+      [{ request, response: rangeResponse.create({ header, ...responseFields }) }],
+      events,
+    );
   };
-  assert.deepEqual(judge({ revision: 3 }, { kvs: [a, b], count: 2 }), []);
-  assert.deepEqual(judge({ revision: 3, limit: 1 }, { kvs: [a], count: 2, more: true }), []);
-  assert.deepEqual(judge({ revision: 3, sortOrder: 2 }, { kvs: [b, a], count: 2 }), []);
-  assert.deepEqual(judge({ maxCreateRevision: 3 }, { kvs: [a], count: 2 }), []);
+  assert.deepEqual(check({ revision: 3 }, { kvs: [a, b], count: 2 }), []);
+  assert.deepEqual(check({ revision: 3, limit: 1 }, { kvs: [a], count: 2, more: true }), []);
+  assert.deepEqual(check({ revision: 3, sortOrder: 2 }, { kvs: [b, a], count: 2 }), []);
+  assert.deepEqual(check({ maxCreateRevision: 3 }, { kvs: [a], count: 2 }), []);
   for (const wrong of [
     { kvs: [a], count: 1 },
     { kvs: [a, b], count: 3 },
     { kvs: [a, b], count: 2, more: true },
     { kvs: [{ ...a, version: 1 }, b], count: 2 },
   ]) {
-    assert.equal(judge({ revision: 3 }, wrong).length, 1);
+    assert.equal(check({ revision: 3 }, wrong).length, 1);
   }
 });
 
@@ -271,13 +282,13 @@ test('the store checker detects missing, newer and altered keys in a backup', ()
     { key: 'a', value: '2.0', createRevision: 2, modRevision: 3, version: 2 },
     { key: 'b', value: '2.1', createRevision: 3, modRevision: 3, version: 1 },
   ];
-  const judge = (revision: number, pairs: readonly Pair[]): string =>
+  const check = (revision: number, pairs: readonly Pair[]): string =>
     checkBackups([{ revision, pairs }], events).join();
-  assert.equal(judge(3, [a, b]), '');
-  assert.match(judge(3, [a]), /revision 3 has nothing, expected b = 2.1/);
-  assert.match(judge(4, [a, b]), /has b = 2.1 .*, expected c = 3.1/);
+  assert.equal(check(3, [a, b]), '');
+  assert.match(check(3, [a]), /revision 3 has nothing, expected b = 2.1/);
+  assert.match(check(4, [a, b]), /has b = 2.1 .*, expected c = 3.1/);
   assert.match(
-    judge(3, [{ ...a, version: 1 }, b]),
+    check(3, [{ ...a, version: 1 }, b]),
     /has a = 2.0 \(version 1.* a = 2.0 \(version 2/,
   );
 });
@@ -289,12 +300,12 @@ test('the store checker detects a revision without any watch event', () => {
 });
 
 test('the store checker allows a rejected read only for a compacted revision, or on a lagging member', () => {
-  const judge = (reason: string, asked: Partial<RangeRequest>): number =>
-    checkRejectedRange(rangeRequest.create({ key: 'a', ...asked }), reason, 3).length;
+  const check = (reason: string, requestFields: Partial<RangeRequest>): number =>
+    checkRejectedRange(rangeRequest.create({ key: 'a', ...requestFields }), reason, 3).length;
   const [compacted, future] = ['has been compacted', 'is a future revision'];
-  assert.equal(judge(compacted, { revision: 2 }), 0);
-  assert.equal(judge(compacted, { revision: 3 }), 1);
-  assert.equal(judge(compacted, { revision: 3, serializable: true }), 1);
-  assert.equal(judge(future, { revision: 4 }), 1);
-  assert.equal(judge(future, { revision: 4, serializable: true }), 0);
+  assert.equal(check(compacted, { revision: 2 }), 0);
+  assert.equal(check(compacted, { revision: 3 }), 1);
+  assert.equal(check(compacted, { revision: 3, serializable: true }), 1);
+  assert.equal(check(future, { revision: 4 }), 1);
+  assert.equal(check(future, { revision: 4, serializable: true }), 0);
 });

@@ -19,9 +19,9 @@ interface NodeBehaviour {
   /** The offset returned for a key without commits. If undefined, the key is omitted. */
   readonly uncommitted?: number;
   /** Encodes empty lists as null, like Go. */
-  readonly hasNull?: true;
+  readonly encodesEmptyAsNull?: true;
   /** Keeps the last committed offset instead of the highest. */
-  readonly goesBack?: true;
+  readonly keepsLastCommit?: true;
   /** A poll from 0 starts after the committed offset. */
   readonly skipsCommitted?: true;
   /** Offsets begin at 1000, and have gaps. */
@@ -45,13 +45,13 @@ function nodeOf(behaviour: NodeBehaviour): (request: Body) => Body {
     visibleFrom.set(placed, requests + (behaviour.lag ?? 0));
     return offset;
   };
-  const poll = (key: string, asked: number): Json => {
-    const isNew = behaviour.skipsCommitted && asked === 0;
-    const from = isNew ? (committed.get(key) ?? -1) + 1 : asked;
+  const poll = (key: string, requestedOffset: number): Json => {
+    const isNew = behaviour.skipsCommitted && requestedOffset === 0;
+    const from = isNew ? (committed.get(key) ?? -1) + 1 : requestedOffset;
     const found = (logs.get(key) ?? [])
       .filter((it) => it[0] >= from && (visibleFrom.get(it) ?? 0) <= requests)
       .slice(0, 5);
-    return behaviour.hasNull && found.length === 0 ? null : found;
+    return behaviour.encodesEmptyAsNull && found.length === 0 ? null : found;
   };
   return (request) => {
     requests++;
@@ -66,8 +66,8 @@ function nodeOf(behaviour: NodeBehaviour): (request: Body) => Body {
         };
       case 'commit_offsets':
         for (const [key, offset] of offsets) {
-          const least = behaviour.goesBack ? 0 : (committed.get(key) ?? 0);
-          committed.set(key, Math.max(offset, least));
+          const minOffset = behaviour.keepsLastCommit ? 0 : (committed.get(key) ?? 0);
+          committed.set(key, Math.max(offset, minOffset));
         }
         return { type: 'commit_offsets_ok' };
       default: {
@@ -82,29 +82,30 @@ function nodeOf(behaviour: NodeBehaviour): (request: Body) => Body {
 }
 
 /** Records the history of six clients that send requests sequentially, followed by the final polls. */
-function historyOf(answer: (request: Body) => Body): ClientEvent[] {
+function historyOf(handle: (request: Body) => Body): ClientEvent[] {
   const options = { ...defaultWorkloadOptions, keyCount: 4 };
   const setup = { nodes: ['n0'], concurrency: 6, random: createRandom(5), options };
   const load = kafka.create(setup);
   const events: ClientEvent[] = [];
-  const ask = (client: number, operation: ClientOperation): void => {
+  const runOperation = (client: number, operation: ClientOperation): void => {
     const { f, key, value } = operation;
     const event = { process: client, f, key, ...(operation.final ? { final: true as const } : {}) };
     events.push({ ...event, time: events.length, type: 'invoke', value });
-    const reply = { ...answer(kafka.protocol.toRequest(operation)), in_reply_to: 1 };
+    const reply = { ...handle(kafka.protocol.toRequest(operation)), in_reply_to: 1 };
     const completion = kafka.protocol.toCompletion(operation, reply);
     assert.equal(completion.type, 'ok');
     events.push({ ...event, time: events.length, type: 'ok', value: completion.value ?? null });
     load.completed?.(client, operation, completion);
   };
-  for (let count = 0; count < 1200; count++) ask(count % 6, load.next(count % 6));
+  for (let count = 0; count < 1200; count++) runOperation(count % 6, load.next(count % 6));
   // The recovery period before the final operations.
-  for (let count = 0; count < 20; count++) answer({ type: 'poll', offsets: {} });
-  for (const question of kafka.final?.(setup, load)(0) ?? []) ask(0, { ...question, final: true });
+  for (let count = 0; count < 20; count++) handle({ type: 'poll', offsets: {} });
+  for (const finalOperation of kafka.final?.(setup, load)(0) ?? [])
+    runOperation(0, { ...finalOperation, final: true });
   return events;
 }
 
-function judge(events: readonly ClientEvent[], ...consistencyModels: readonly string[]) {
+function check(events: readonly ClientEvent[], ...consistencyModels: readonly string[]) {
   const lineOf = ({ time }: ClientEvent): number => time + 1;
   const context = { nodes: ['n0'], concurrency: 6, strict: false, consistencyModels, lineOf };
   return kafka.check(events, context);
@@ -118,8 +119,12 @@ const behaviours: readonly (readonly [
   ['follows the specification exactly', {}, []],
   ['returns 0 for a key without commits', { uncommitted: 0 }, ['committed-unknown']],
   ['returns -1 for a key without commits', { uncommitted: -1 }, []],
-  ['returns null for an empty list', { hasNull: true }, []],
-  ['keeps the last commit instead of the highest', { goesBack: true }, ['committed-backwards']],
+  ['returns null for an empty list', { encodesEmptyAsNull: true }, []],
+  [
+    'keeps the last commit instead of the highest',
+    { keepsLastCommit: true },
+    ['committed-backwards'],
+  ],
   ['assigns offsets with gaps', { isSparse: true }, []],
   ['makes messages visible late', { lag: 10 }, ['stale-poll']],
   [
@@ -129,12 +134,12 @@ const behaviours: readonly (readonly [
   ],
 ];
 
-for (const [what, behaviour, strictly] of behaviours) {
+for (const [what, behaviour, strictAnomalies] of behaviours) {
   test(`like Maelstrom, the kafka workload accepts a node that ${what}`, () => {
     const events = historyOf(nodeOf(behaviour));
-    const lax = judge(events);
+    const lax = check(events);
     assert.equal(lax.verdict, 'valid', lax.reasons.join('\n'));
-    const strict = judge(events, 'linearizable');
-    assert.deepEqual(Object.keys(strict.figures['anomalies'] as object).sort(), strictly);
+    const strict = check(events, 'linearizable');
+    assert.deepEqual(Object.keys(strict.figures['anomalies'] as object).sort(), strictAnomalies);
   });
 }

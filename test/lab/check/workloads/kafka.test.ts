@@ -18,7 +18,7 @@ const setup = {
 };
 
 /** Creates an in-memory kafka node whose polls return at most two messages per key. */
-function memory() {
+function createMemoryNode() {
   const logs = new Map<string, Json[]>();
   const committed = new Map<string, number>();
   return ({ f, key, value }: ClientOperation): Json => {
@@ -47,9 +47,9 @@ function memory() {
 }
 
 /** Runs the kafka workload for a while, and returns it with the number of messages sent. */
-function afterSomeTime() {
+function warmedUpWorkload() {
   const load = kafka.create(setup);
-  const answer = memory();
+  const answer = createMemoryNode();
   let sent = 0;
   for (let count = 0; count < 500; count++) {
     const operation = load.next(count % 4);
@@ -61,7 +61,7 @@ function afterSomeTime() {
 
 test('a kafka client polls from offset 0, continues where its last poll ended, and commits the polled offsets', () => {
   const load = kafka.create(setup);
-  const answer = memory();
+  const answer = createMemoryNode();
   const next = new Map<string, number>();
   let polled: { readonly [key: string]: number } | null = null;
   const counts = new Map<string, number>();
@@ -95,7 +95,7 @@ test('a kafka client polls from offset 0, continues where its last poll ended, a
 });
 
 test("a replaced kafka client does not inherit its predecessor's state", () => {
-  const { load } = afterSomeTime();
+  const { load } = warmedUpWorkload();
   load.replaceProcess(1);
   const asked = Array.from({ length: 20 }, () => load.next(1));
   const polls = asked.filter(({ f }) => f === 'poll').map(({ value }) => value);
@@ -103,12 +103,12 @@ test("a replaced kafka client does not inherit its predecessor's state", () => {
 });
 
 test('in the final phase, one kafka client per node polls all keys until a poll is empty', () => {
-  const { load, answer, sent } = afterSomeTime();
-  const ask = kafka.final?.(setup, load);
-  assert.ok(ask !== undefined);
-  assert.deepEqual([...ask(2)], [], 'with two nodes, client 2 has no final operations');
+  const { load, answer, sent } = warmedUpWorkload();
+  const finalOperations = kafka.final?.(setup, load);
+  assert.ok(finalOperations !== undefined);
+  assert.deepEqual([...finalOperations(2)], [], 'with two nodes, client 2 has no final operations');
   const seen = new Set<string>();
-  for (const operation of ask(1)) {
+  for (const operation of finalOperations(1)) {
     const value = answer(operation);
     load.completed?.(1, { ...operation, final: true }, { type: 'ok', value });
     if (operation.f !== 'poll') continue;
@@ -120,7 +120,7 @@ test('in the final phase, one kafka client per node polls all keys until a poll 
 });
 
 test('final kafka polls continue until a node with small responses has returned everything', () => {
-  const { load, answer, sent } = afterSomeTime();
+  const { load, answer, sent } = warmedUpWorkload();
   let seen = 0;
   for (const operation of kafka.final?.(setup, load)(0) ?? []) {
     // The node fills its whole response from the first non-empty key.
@@ -150,17 +150,20 @@ test('final kafka polls stop after a few failures if a node never responds', () 
 });
 
 test('the kafka workload treats null as an empty list, and a negative committed offset as none', () => {
-  const answered = (f: string, body: Body): unknown =>
+  const completionOf = (f: string, body: Body): unknown =>
     kafka.protocol.toCompletion({ f, key: null, value: null }, { in_reply_to: 1, ...body });
-  assert.deepEqual(answered('poll', { type: 'poll_ok', msgs: { k: null } }), {
+  assert.deepEqual(completionOf('poll', { type: 'poll_ok', msgs: { k: null } }), {
     type: 'ok',
     value: { k: null },
   });
   const listed = { type: 'list_committed_offsets_ok', offsets: { k: -1 } };
-  assert.deepEqual(answered('list_committed_offsets', listed), { type: 'ok', value: { k: -1 } });
+  assert.deepEqual(completionOf('list_committed_offsets', listed), {
+    type: 'ok',
+    value: { k: -1 },
+  });
 });
 
-const bad: readonly (readonly [f: string, body: Body, pattern: RegExp])[] = [
+const malformedReplies: readonly (readonly [f: string, body: Body, pattern: RegExp])[] = [
   ['send', { type: 'send_ok', offset: -1 }, /"offset" of send_ok is not an offset/],
   ['send', { type: 'send_ok', offset: '1' }, /is not an offset/],
   ['send', { type: 'send_ok', offset: 1, key: 'k' }, /must not have "key"/],
@@ -184,18 +187,18 @@ const bad: readonly (readonly [f: string, body: Body, pattern: RegExp])[] = [
   ],
 ];
 
-for (const [f, body, says] of bad) {
+for (const [f, body, pattern] of malformedReplies) {
   test(`the kafka workload rejects the malformed reply ${JSON.stringify(body)}`, () => {
     const operation = { f, key: 'k', value: 1 };
     assert.throws(
       () => kafka.protocol.toCompletion(operation, { in_reply_to: 1, ...body }),
-      (error) => error instanceof MalformedReply && says.test(error.message),
+      (error) => error instanceof MalformedReply && pattern.test(error.message),
     );
   });
 }
 
 test('a kafka timeout is a definite failure only for list_committed_offsets', () => {
-  const ending = (f: string): string =>
+  const timeoutOutcome = (f: string): string =>
     kafka.protocol.unanswered({ f, key: null, value: null }, 'net-timeout').type;
-  assert.deepEqual(kafka.functions.map(ending), ['info', 'info', 'info', 'fail']);
+  assert.deepEqual(kafka.functions.map(timeoutOutcome), ['info', 'info', 'info', 'fail']);
 });

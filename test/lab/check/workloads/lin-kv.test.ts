@@ -96,10 +96,10 @@ test('a lin-kv reply must have exactly the expected fields, or be a definite or 
     [cas, { type: 'cas_ok', msg_id: null }, /msg_id must be an integer/],
     [cas, {}, /expected cas_ok, got x/],
   ];
-  for (const [operation, body, fault] of malformed) {
+  for (const [operation, body, pattern] of malformed) {
     assert.throws(
       () => ok(operation, body),
-      (error) => error instanceof MalformedReply && fault.test(error.message),
+      (error) => error instanceof MalformedReply && pattern.test(error.message),
     );
   }
 });

@@ -7,21 +7,21 @@ import {
 } from '../../../../src/lab/check/workloads/topology.ts';
 
 /** Formats a topology compactly, listing each node's neighbours as digits. */
-function drawn(name: TopologyName, count: number): string {
+function formatTopology(name: TopologyName, count: number): string {
   const nodes = Array.from({ length: count }, (_, at) => String(at));
   const topology = makeTopology(name, nodes);
   return nodes.map((node) => [...(topology[node] ?? [])].sort().join('')).join(' ');
 }
 
 test('makeTopology builds line, grid, tree and fully connected topologies', () => {
-  assert.equal(drawn('line', 4), '1 02 13 2');
-  assert.equal(drawn('grid', 9), '13 024 15 046 1357 248 37 468 57');
-  assert.equal(drawn('grid', 5), '13 024 1 04 13', 'the last row is not full');
-  assert.equal(drawn('tree2', 7), '12 034 056 1 1 2 2');
-  assert.equal(drawn('tree', 7), drawn('tree2', 7));
-  assert.equal(drawn('tree3', 6), '123 045 0 0 1 1');
-  assert.equal(drawn('tree4', 6), '1234 05 0 0 0 1');
-  assert.equal(drawn('total', 3), '12 02 01');
+  assert.equal(formatTopology('line', 4), '1 02 13 2');
+  assert.equal(formatTopology('grid', 9), '13 024 15 046 1357 248 37 468 57');
+  assert.equal(formatTopology('grid', 5), '13 024 1 04 13', 'the last row is not full');
+  assert.equal(formatTopology('tree2', 7), '12 034 056 1 1 2 2');
+  assert.equal(formatTopology('tree', 7), formatTopology('tree2', 7));
+  assert.equal(formatTopology('tree3', 6), '123 045 0 0 1 1');
+  assert.equal(formatTopology('tree4', 6), '1234 05 0 0 0 1');
+  assert.equal(formatTopology('total', 3), '12 02 01');
 });
 
 test('every topology is connected, is symmetric, and includes every node', () => {

@@ -16,7 +16,7 @@ import { createRandom } from '../../../../src/raft/index.ts';
 
 type Step = readonly [verb: string, key: number, value: number | null];
 
-function drawn(
+function generateTransactions(
   workload: WorkloadDefinition,
   count: number,
   options: Partial<WorkloadOptions> = {},
@@ -31,7 +31,7 @@ function drawn(
 }
 
 test('generated transactions have 1 to maxTxnLength steps, with as many reads as writes', () => {
-  const transactions = drawn(txnListAppend, 4000, { maxTxnLength: 3 });
+  const transactions = generateTransactions(txnListAppend, 4000, { maxTxnLength: 3 });
   const lengths = new Set(transactions.map((it) => it.length));
   assert.deepEqual([...lengths].sort(), [1, 2, 3]);
   const steps = transactions.flat();
@@ -39,12 +39,15 @@ test('generated transactions have 1 to maxTxnLength steps, with as many reads as
   assert.ok(Math.abs(reads.length / steps.length - 0.5) < 0.03);
   assert.ok(reads.every(([, , value]) => value === null));
   assert.ok(steps.every(([verb]) => verb === 'r' || verb === 'append'));
-  const others = drawn(txnRwRegister, 100).flat();
+  const others = generateTransactions(txnRwRegister, 100).flat();
   assert.ok(others.every(([verb]) => verb === 'r' || verb === 'w'));
 });
 
 test('transaction workloads write unique values to each key, and retire a key after maxWritesPerKey writes', () => {
-  const steps = drawn(txnListAppend, 4000, { keyCount: 5, maxWritesPerKey: 8 }).flat();
+  const steps = generateTransactions(txnListAppend, 4000, {
+    keyCount: 5,
+    maxWritesPerKey: 8,
+  }).flat();
   const written = new Map<number, number[]>();
   for (const [verb, key, value] of steps) {
     if (verb === 'append') written.set(key, [...(written.get(key) ?? []), value ?? 0]);
@@ -62,7 +65,10 @@ test('transaction workloads write unique values to each key, and retire a key af
 });
 
 test('KeyPool picks keys with an exponential distribution, each half as often as the next', () => {
-  const steps = drawn(txnListAppend, 4000, { keyCount: 4, maxWritesPerKey: 1_000_000 }).flat();
+  const steps = generateTransactions(txnListAppend, 4000, {
+    keyCount: 4,
+    maxWritesPerKey: 1_000_000,
+  }).flat();
   const count = (it: number): number => steps.filter(([, key]) => key === it).length;
   for (const key of [0, 1, 2]) {
     const ratio = count(key + 1) / count(key);
@@ -70,38 +76,41 @@ test('KeyPool picks keys with an exponential distribution, each half as often as
   }
 });
 
-const asked: readonly Json[] = [
+const requestedSteps: readonly Json[] = [
   ['r', 1, null],
   ['append', 1, 5],
 ];
-const operation = { f: 'txn', key: null, value: asked };
+const operation = { f: 'txn', key: null, value: requestedSteps };
 
-function answer(workload: WorkloadDefinition, body: { readonly [name: string]: Json }) {
+function completionOf(workload: WorkloadDefinition, body: { readonly [name: string]: Json }) {
   return workload.protocol.toCompletion(operation, { type: 'txn_ok', in_reply_to: 1, ...body });
 }
 
 test('a txn reply repeats the steps of its request, with the read results filled in', () => {
-  assert.deepEqual(txnListAppend.protocol.toRequest(operation), { type: 'txn', txn: asked });
+  assert.deepEqual(txnListAppend.protocol.toRequest(operation), {
+    type: 'txn',
+    txn: requestedSteps,
+  });
   const txn = [
     ['r', 1, [4]],
     ['append', 1, 5],
   ];
-  assert.deepEqual(answer(txnListAppend, { txn }), { type: 'ok', value: txn });
+  assert.deepEqual(completionOf(txnListAppend, { txn }), { type: 'ok', value: txn });
   const none = [
     ['r', 1, null],
     ['append', 1, 5],
   ];
-  assert.deepEqual(answer(txnListAppend, { txn: none }), { type: 'ok', value: none });
+  assert.deepEqual(completionOf(txnListAppend, { txn: none }), { type: 'ok', value: none });
 });
 
-const bad: readonly (readonly [
+const malformedReplies: readonly (readonly [
   what: string,
   body: { readonly [name: string]: Json },
   pattern: RegExp,
 ])[] = [
   ['without a txn field', {}, /must have "txn"/],
-  ['with an extra field', { txn: asked, at: 5 }, /must not have "at"/],
-  ['with a msg_id of null', { txn: asked, msg_id: null }, /msg_id/],
+  ['with an extra field', { txn: requestedSteps, at: 5 }, /must not have "at"/],
+  ['with a msg_id of null', { txn: requestedSteps, msg_id: null }, /msg_id/],
   ['whose txn is not an array', { txn: 'done' }, /is not an array/],
   [
     'with fewer operations than the request',
@@ -160,11 +169,11 @@ const bad: readonly (readonly [
   ],
 ];
 
-for (const [what, body, says] of bad) {
+for (const [what, body, pattern] of malformedReplies) {
   test(`transaction workloads reject a reply ${what}`, () => {
     assert.throws(
-      () => answer(txnListAppend, body),
-      (error) => error instanceof MalformedReply && says.test(error.message),
+      () => completionOf(txnListAppend, body),
+      (error) => error instanceof MalformedReply && pattern.test(error.message),
     );
   });
 }
@@ -177,7 +186,7 @@ test('an aborted transaction is a definite failure, and a timeout is indetermina
   assert.equal(protocol.unanswered(operation, 'net-timeout').type, 'info');
 });
 
-function judge(
+function check(
   workload: WorkloadDefinition,
   consistencyModels: readonly string[],
   ...events: Json[][]
@@ -208,21 +217,21 @@ test('transaction workloads check history.jsonl events against the requested mod
     [1, 'invoke', [['r', 10, null]]],
     [1, 'ok', [['r', 10, null]]],
   ];
-  const strictly = judge(txnListAppend, [], ...events);
+  const strictly = check(txnListAppend, [], ...events);
   assert.equal(strictly.verdict, 'invalid');
   assert.match(strictly.reasons.join('\n'), /T1 {8}├──┤ {4}read 10 \[\] {3}process 1, lines 3–4/);
   assert.match(strictly.reasons.join('\n'), /T2 appended "x" to key 10, which T1 did not see/);
   assert.deepEqual(strictly.figures['anomalies'], { 'G-single-realtime': 1 });
-  const weakly = judge(txnListAppend, ['serializable'], ...events);
+  const weakly = check(txnListAppend, ['serializable'], ...events);
   assert.deepEqual([weakly.verdict, weakly.reasons], ['valid', []]);
 });
 
 test('transaction workloads handle failed, indeterminate and incomplete operations', () => {
-  const ended = (type: string): string => {
+  const verdictsAfter = (type: string): string => {
     const first: Json[][] = [[0, 'invoke', [['w', 1, 1]]]];
     if (type !== 'open') first.push([0, type, [['w', 1, 1]]]);
     const read = (value: Json): string =>
-      judge(
+      check(
         txnRwRegister,
         [],
         ...first,
@@ -231,10 +240,10 @@ test('transaction workloads handle failed, indeterminate and incomplete operatio
       ).verdict;
     return `${read(1)}, ${read(null)}`;
   };
-  assert.equal(ended('ok'), 'valid, invalid');
-  assert.equal(ended('fail'), 'invalid, valid');
-  assert.equal(ended('info'), 'valid, valid');
-  assert.equal(ended('open'), 'valid, valid');
+  assert.equal(verdictsAfter('ok'), 'valid, invalid');
+  assert.equal(verdictsAfter('fail'), 'invalid, valid');
+  assert.equal(verdictsAfter('info'), 'valid, valid');
+  assert.equal(verdictsAfter('open'), 'valid, valid');
 });
 
 test('txn-rw-register accepts a read of 0 from an unwritten key, the default of a Go map', () => {
@@ -246,10 +255,10 @@ test('txn-rw-register accepts a read of 0 from an unwritten key, the default of 
     [1, 'invoke', [['w', 1, value]]],
     [1, 'ok', [['w', 1, value]]],
   ];
-  assert.equal(judge(txnRwRegister, [], ...read, ...write(1)).verdict, 'valid');
-  assert.equal(judge(txnRwRegister, [], ...write(1), ...read).verdict, 'invalid', 'a stale read');
+  assert.equal(check(txnRwRegister, [], ...read, ...write(1)).verdict, 'valid');
+  assert.equal(check(txnRwRegister, [], ...write(1), ...read).verdict, 'invalid', 'a stale read');
   assert.equal(
-    judge(txnRwRegister, [], ...read, ...write(0)).verdict,
+    check(txnRwRegister, [], ...read, ...write(0)).verdict,
     'invalid',
     '0 is read before it is written',
   );

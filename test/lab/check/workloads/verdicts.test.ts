@@ -18,11 +18,11 @@ class HistoryBuilder {
   #ms = 0;
 
   /** Records an invocation and its successful completion. */
-  ok(process: number, f: string, asked: Json, value?: Json, final?: true): this {
+  ok(process: number, f: string, argument: Json, value?: Json, final?: true): this {
     const completion: Completion = value === undefined ? { type: 'ok' } : { type: 'ok', value };
-    return this.ends(
+    return this.completes(
       process,
-      { f, key: null, value: asked, ...(final ? { final } : {}) },
+      { f, key: null, value: argument, ...(final ? { final } : {}) },
       completion,
     );
   }
@@ -31,7 +31,7 @@ class HistoryBuilder {
     return this.ok(process, 'read', null, value, true);
   }
 
-  ends(process: number, operation: ClientOperation, completion: Completion): this {
+  completes(process: number, operation: ClientOperation, completion: Completion): this {
     this.#history.invoke(this.#ms++, process, operation);
     this.#history.complete(this.#ms++, process, operation, completion);
     return this;
@@ -123,14 +123,16 @@ test('workloads compare and print integers independently of their JSON notation'
 
 test('a node whose output the harness has stopped reading is not required to answer a final read', () => {
   const builder = new HistoryBuilder().ok(1, 'add', 7).silenced('n1').final(0, [7]);
-  const { verdict } = builder.ends(1, { ...read, final: true }, timedOut).check('g-set');
+  const { verdict } = builder.completes(1, { ...read, final: true }, timedOut).check('g-set');
   assert.equal(verdict, 'valid');
 });
 
 test('if all final reads on a node fail, the verdict is unknown and names that node', () => {
   const builder = new HistoryBuilder().ok(1, 'add', 7).final(0, [7]);
   const failed: Completion = { type: 'fail', error: 'net-timeout' };
-  const { verdict, reasons } = builder.ends(1, { ...read, final: true }, failed).check('g-set');
+  const { verdict, reasons } = builder
+    .completes(1, { ...read, final: true }, failed)
+    .check('g-set');
   assert.equal(verdict, 'unknown');
   assert.deepEqual(reasons, ['No final read was answered by n1: losses there cannot be detected.']);
 });
@@ -162,10 +164,10 @@ test('set and counter workloads allow stale reads unless the model is linearizab
 });
 
 test('a valid history is also checked against stricter consistency models, without affecting its verdict', () => {
-  const held = 'if held to linearizable';
+  const strictVerdictKey = 'if held to linearizable';
   const builder = new HistoryBuilder().ok(0, 'add', 7);
   const fresh = builder.final(0, [7]).final(1, [7]).check('g-set');
-  assert.deepEqual([fresh.verdict, fresh.figures[held]], ['valid', 'valid']);
+  assert.deepEqual([fresh.verdict, fresh.figures[strictVerdictKey]], ['valid', 'valid']);
   const late = new HistoryBuilder()
     .ok(0, 'add', 7)
     .ok(1, 'read', null, [])
@@ -173,10 +175,13 @@ test('a valid history is also checked against stricter consistency models, witho
     .final(1, [7]);
   const { verdict, reasons, figures } = late.check('g-set');
   assert.deepEqual([verdict, reasons], ['valid', []]);
-  assert.match(String(figures[held]), /^invalid: Not linearizable: element 7 was acknowledged to/);
-  assert.equal(held in late.check('g-set', ['linearizable']).figures, false);
+  assert.match(
+    String(figures[strictVerdictKey]),
+    /^invalid: Not linearizable: element 7 was acknowledged to/,
+  );
+  assert.equal(strictVerdictKey in late.check('g-set', ['linearizable']).figures, false);
   assert.equal(
-    held in new HistoryBuilder().ok(0, 'add', 7).final(0, []).check('g-set').figures,
+    strictVerdictKey in new HistoryBuilder().ok(0, 'add', 7).final(0, []).check('g-set').figures,
     false,
   );
 });
@@ -184,7 +189,7 @@ test('a valid history is also checked against stricter consistency models, witho
 test('counter workloads report a wrong sum with the acknowledged sum and the possible values', () => {
   const builder = new HistoryBuilder()
     .ok(0, 'add', 4)
-    .ends(1, { f: 'add', key: null, value: 3 }, timedOut);
+    .completes(1, { f: 'add', key: null, value: 3 }, timedOut);
   assert.equal(
     new HistoryBuilder().ok(0, 'add', 4).final(0, 4).check('g-counter').verdict,
     'valid',
@@ -198,7 +203,7 @@ test('counter workloads report a wrong sum with the acknowledged sum and the pos
 
 test('final reads that disagree on an indeterminate add are reported, but are not invalid', () => {
   const builder = new HistoryBuilder()
-    .ends(1, { f: 'add', key: null, value: 3 }, timedOut)
+    .completes(1, { f: 'add', key: null, value: 3 }, timedOut)
     .ok(0, 'add', 1);
   const { verdict, reasons } = builder.final(0, 4).final(4, 1).final(2, 4).check('pn-counter');
   assert.equal(verdict, 'unknown');

@@ -27,10 +27,10 @@ const cases: readonly (readonly [maxLength: number, text: string, expected: stri
   [10, 'abcdefghijklmnopqrstuvwxyz', 'abcdefgh …'],
 ];
 
-for (const [most, text, shown] of cases) {
-  test(`abbreviate shortens "${text.slice(0, 30)}…" to at most ${most} characters`, () => {
-    assert.equal(abbreviate(text, most), shown);
-    assert.ok(shown.length <= most);
+for (const [maxLength, text, expected] of cases) {
+  test(`abbreviate shortens "${text.slice(0, 30)}…" to at most ${maxLength} characters`, () => {
+    assert.equal(abbreviate(text, maxLength), expected);
+    assert.ok(expected.length <= maxLength);
   });
 }
 

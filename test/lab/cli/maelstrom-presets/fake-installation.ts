@@ -14,7 +14,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { TestContext } from 'node:test';
 import { fileURLToPath } from 'node:url';
-import { type Ended, repositoryFile } from '../../../support/process.ts';
+import { type ProcessResult, repositoryFile } from '../../../support/process.ts';
 
 const fakeMaelstrom = fileURLToPath(new URL('fake-maelstrom.js', import.meta.url));
 const java17 = 'openjdk version "17.0.15" 2025-04-15';
@@ -60,7 +60,7 @@ export class FakeInstallation {
     args: readonly string[],
     { fake = 'valid', env = {} }: { fake?: string; env?: Record<string, string> } = {},
     onStart: (pid: number) => void = () => {},
-  ): Promise<Ended> {
+  ): Promise<ProcessResult> {
     const child = spawn(process.execPath, [repositoryFile('maelstrom/run'), ...args], {
       cwd: this.directory,
       env: { PATH: this.#programs, FAKE: fake, ...env },

@@ -9,9 +9,9 @@ import { join } from 'node:path';
 const args = process.argv.slice(2);
 const fake = process.env['FAKE'] ?? 'valid';
 
-function flag(name: string, otherwise: string): string {
+function flag(name: string, fallback: string): string {
   const at = args.lastIndexOf(name);
-  return at < 0 ? otherwise : (args[at + 1] ?? otherwise);
+  return at < 0 ? fallback : (args[at + 1] ?? fallback);
 }
 
 const workload = flag('-w', 'lin-kv');
@@ -58,7 +58,7 @@ const warnings: { readonly [name: string]: readonly Entry[] } = {
   ],
 };
 
-const lines = (form: 'console' | 'file'): string =>
+const lines = (format: 'console' | 'file'): string =>
   [
     entry('INFO', 'jepsen node n1', 'maelstrom.db', 'Setting up n1'),
     entry('INFO', 'jepsen worker 0', 'jepsen.util', '0\t:invoke\t:read\t[0 nil]'),
@@ -69,7 +69,7 @@ const lines = (form: 'console' | 'file'): string =>
     entry('INFO', 'jepsen results', 'jepsen.store', `Wrote results`),
   ]
     .map(({ level, thread, logger, text }) =>
-      form === 'console'
+      format === 'console'
         ? `${level} [${time}] ${thread} - ${logger} ${text}\n`
         : `${time}{GMT}\t${level}\t[${thread}] ${logger}: ${text}\n`,
     )
@@ -103,7 +103,7 @@ const history = [1, 2, 3]
   )
   .join('');
 
-function leaveRun(): void {
+function writeRunDirectory(): void {
   const parent = join('store', workload);
   mkdirSync(parent, { recursive: true });
   const directory = join(parent, `20230831T07341${readdirSync(parent).length}.717Z`);
@@ -116,7 +116,7 @@ function leaveRun(): void {
   writeFileSync(join(directory, 'history.edn'), history);
 }
 
-const words: { readonly [verdict: string]: readonly [status: number, text: string] } = {
+const outcomes: { readonly [verdict: string]: readonly [status: number, text: string] } = {
   true: [0, 'Everything looks good! ヽ(‘ー`)ノ'],
   false: [1, 'Analysis invalid! (ﾉಥ益ಥ）ﾉ ┻━┻'],
   ':unknown': [2, 'Errors occurred during analysis, but no anomalies found. ಠ~ಠ'],
@@ -139,11 +139,11 @@ if (fake === 'old' && unknownFault !== undefined) {
   setTimeout(() => {}, 20_000);
 } else {
   for (let run = 0; run < Number(flag('--test-count', '1')); run++) {
-    leaveRun();
+    writeRunDirectory();
     process.stdout.write(lines('console'));
   }
   writeFileSync('arguments.json', JSON.stringify(args));
-  const [status, text] = words[verdict] ?? [255, ''];
+  const [status, text] = outcomes[verdict] ?? [255, ''];
   if (fake === 'crash') {
     process.stdout.write(
       `ERROR [${time}] main - jepsen.cli Oh jeez, I'm sorry, Jepsen broke. Here's why:\nclojure.lang.ExceptionInfo: Node n2 crashed with exit status 1. Before crashing, it wrote to STDOUT:\n`,

@@ -19,12 +19,12 @@ function file(level: string, thread: string, logger: string, text: string): stri
 }
 
 const counts = (log: string): [nodeWarnings: number, others: number] => {
-  const { nodeWarnings: ofNodes, otherWarnings } = findingsIn(log);
-  return [ofNodes.length, otherWarnings.length];
+  const { nodeWarnings, otherWarnings } = findingsIn(log);
+  return [nodeWarnings.length, otherWarnings.length];
 };
 
 test('LogReader finds node errors in both the console and the file format', () => {
-  const faults: readonly (readonly [thread: string, logger: string, text: string])[] = [
+  const nodeErrors: readonly (readonly [thread: string, logger: string, text: string])[] = [
     [
       'n1 stdout',
       'maelstrom.process',
@@ -57,7 +57,7 @@ test('LogReader finds node errors in both the console and the file format', () =
     ],
     ['node n1', 'maelstrom.process', 'error processing stdout:\nnonsense'],
   ];
-  for (const [thread, logger, text] of faults) {
+  for (const [thread, logger, text] of nodeErrors) {
     for (const level of ['WARN', 'ERROR']) {
       assert.deepEqual(counts(console(level, thread, logger, text)), [1, 0], text);
       assert.deepEqual(counts(file(level, thread, logger, text)), [1, 0], text);
@@ -89,8 +89,8 @@ test('LogReader ignores lines that are not log entries, and the stderr output of
     counts('SLF4J: Class path contains multiple SLF4J bindings.\nWARNING: illegal access'),
     [0, 0],
   );
-  const ownWords = 'n1: dropped a message from n2: not well-formed JSON';
-  assert.deepEqual(counts(console('INFO', 'n1 stderr', 'maelstrom.process', ownWords)), [0, 0]);
+  const nodeOutput = 'n1: dropped a message from n2: not well-formed JSON';
+  assert.deepEqual(counts(console('INFO', 'n1 stderr', 'maelstrom.process', nodeOutput)), [0, 0]);
 });
 
 test('LogReader tolerates messages to stopped nodes during teardown', () => {
@@ -132,16 +132,19 @@ test('LogReader tolerates replies to closed clients from a node that restarts at
 
 test('LogReader tolerates malformed output only from a node that is being killed', () => {
   const db = (text: string): string => file('INFO', 'jepsen node n1', 'maelstrom.db', text);
-  const half = (node: string): string =>
+  const truncatedLine = (node: string): string =>
     file(
       'WARN',
       `${node} stdout`,
       'maelstrom.process',
       `Error!\nclojure.lang.ExceptionInfo: Node ${node} printed a line to STDOUT which was not well-formed JSON:\n{"src":"`,
     );
-  assert.deepEqual(counts([db('Killing n1'), half('n1')].join('\n')), [0, 1]);
-  assert.deepEqual(counts([db('Killing n1'), half('n2')].join('\n')), [1, 0]);
-  assert.deepEqual(counts([db('Killing n1'), db('Setting up n1'), half('n1')].join('\n')), [1, 0]);
+  assert.deepEqual(counts([db('Killing n1'), truncatedLine('n1')].join('\n')), [0, 1]);
+  assert.deepEqual(counts([db('Killing n1'), truncatedLine('n2')].join('\n')), [1, 0]);
+  assert.deepEqual(
+    counts([db('Killing n1'), db('Setting up n1'), truncatedLine('n1')].join('\n')),
+    [1, 0],
+  );
 });
 
 test('LogReader summarizes each warning with its source, and counts duplicates', () => {
@@ -154,12 +157,10 @@ test('LogReader summarizes each warning with its source, and counts duplicates',
 test('LogReader limits the number of distinct warnings that it keeps', () => {
   const line = (at: number): string =>
     file('WARN', 'n1 stdout', 'maelstrom.process', `fault ${at}`);
-  const { nodeWarnings: ofNodes } = findingsIn(
-    Array.from({ length: 1000 }, (_, at) => line(at)).join('\n'),
-  );
-  assert.ok(ofNodes.length <= 21);
+  const { nodeWarnings } = findingsIn(Array.from({ length: 1000 }, (_, at) => line(at)).join('\n'));
+  assert.ok(nodeWarnings.length <= 21);
   assert.equal(
-    ofNodes.reduce((sum, { times }) => sum + times, 0),
+    nodeWarnings.reduce((sum, { times }) => sum + times, 0),
     1000,
   );
 });
@@ -183,8 +184,13 @@ test('node errors are also extracted from the exceptions in results.edn', () => 
 });
 
 test('a warning summary includes the error text up to the stack trace', () => {
-  const said = 'Malformed network message. Node n1 tried to send:\n\n{:src "n1",\n :body nil}';
-  const bad = file('WARN', 'n1 stdout', 'maelstrom.process', `Error!\n${said}\n\tat x.y(z.clj)`);
+  const errorText = 'Malformed network message. Node n1 tried to send:\n\n{:src "n1",\n :body nil}';
+  const bad = file(
+    'WARN',
+    'n1 stdout',
+    'maelstrom.process',
+    `Error!\n${errorText}\n\tat x.y(z.clj)`,
+  );
   assert.deepEqual(findingsIn(bad).nodeWarnings, [
     {
       text: 'n1 stdout (maelstrom.process): Error! Malformed network message. Node n1 tried to send: {:src "n1", :body nil}',

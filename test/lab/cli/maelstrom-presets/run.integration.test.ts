@@ -4,7 +4,7 @@ import assert from 'node:assert/strict';
 import { existsSync, watch } from 'node:fs';
 import { mkdir } from 'node:fs/promises';
 import { test } from 'node:test';
-import { type Ended, repositoryFile } from '../../../support/process.ts';
+import { type ProcessResult, repositoryFile } from '../../../support/process.ts';
 import { FakeInstallation } from './fake-installation.ts';
 
 /** Parses the final summary table into rows of cells. */
@@ -234,7 +234,7 @@ test('maelstrom/run reports each performance target of a Gossip Glomers exercise
 test('maelstrom/run --bench runs a preset under the built-in test harness instead of Maelstrom', async (t) => {
   const installation = new FakeInstallation(t);
   for (const program of ['maelstrom', 'java', 'gnuplot', 'dot']) installation.remove(program);
-  const runFor = async (seconds: number): Promise<Ended> => {
+  const runFor = async (seconds: number): Promise<ProcessResult> => {
     const flags = ['--time-limit', `${seconds}`, '--rate', '200', '--seed', '1'];
     const ended = await installation.run(['partition3', '--bench', '--', ...flags]);
     // On a busy machine, too few operations may succeed for a verdict, or nodes may start too slowly.

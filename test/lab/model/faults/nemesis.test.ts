@@ -75,13 +75,13 @@ async function run(kinds: readonly FaultKind[], durationMs = 500_000, nodeCount 
   return { events, processes };
 }
 
-const turns: [kind: FaultKind, begin: FaultEvent['f'], end: FaultEvent['f']][] = [
+const faultPhases: [kind: FaultKind, begin: FaultEvent['f'], end: FaultEvent['f']][] = [
   ['partition', 'start-partition', 'stop-partition'],
   ['kill', 'kill', 'start'],
   ['pause', 'pause', 'resume'],
 ];
 
-for (const [kind, begin, end] of turns) {
+for (const [kind, begin, end] of faultPhases) {
   test(`the nemesis alternates ${begin} and ${end} events, one fault interval apart on average`, async () => {
     const { events } = await run([kind]);
     events.forEach(({ f }, position) => {
@@ -105,15 +105,18 @@ test('the nemesis starts a partition immediately, but delays the first kill and 
 
 test('the schedule of each fault kind is independent of the other kinds', async () => {
   const together = await run(faultKinds);
-  for (const [kind, begin, end] of turns) {
+  for (const [kind, begin, end] of faultPhases) {
     const alone = await run([kind]);
     const timesOf = (events: readonly TimedEvent[]) =>
       events.filter(({ f }) => f === begin || f === end).map(({ f, atMs }) => `${f} ${atMs}`);
-    const own = timesOf(alone.events);
+    const withoutOthers = timesOf(alone.events);
     const withOthers = timesOf(together.events);
     // Enabling kills may remove pauses, because a killed node cannot be paused, but must not add or move any.
-    assert.ok(withOthers.every((event) => own.includes(event)));
-    assert.ok(withOthers.length > 0.8 * own.length, `${withOthers.length} of ${own.length}`);
+    assert.ok(withOthers.every((event) => withoutOthers.includes(event)));
+    assert.ok(
+      withOthers.length > 0.8 * withoutOthers.length,
+      `${withOthers.length} of ${withoutOthers.length}`,
+    );
   }
 });
 

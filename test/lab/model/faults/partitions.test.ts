@@ -8,13 +8,13 @@ import { createRandom } from '../../../../src/raft/index.ts';
 const names = (count: number) => Array.from({ length: count }, (_, position) => `n${position}`);
 
 /** For each node, the nodes that it receives from, including itself. */
-function heard(grudge: Grudge, nodes: readonly string[]): string[][] {
+function reachableSenders(grudge: Grudge, nodes: readonly string[]): string[][] {
   return nodes.map((node) => nodes.filter((other) => !grudge.get(node)?.has(other)));
 }
 
 /** The sizes of the groups into which a partition splits the nodes. */
-function parts(grudge: Grudge, nodes: readonly string[]): number[] {
-  const groups = new Set(heard(grudge, nodes).map((group) => group.join()));
+function groupSizes(grudge: Grudge, nodes: readonly string[]): number[] {
+  const groups = new Set(reachableSenders(grudge, nodes).map((group) => group.join()));
   return [...groups].map((group) => group.split(',').length).sort();
 }
 
@@ -29,11 +29,11 @@ test('partition shapes split clusters of three to nine nodes into groups of the 
   for (const [size, one, majority, minorityThird] of table) {
     const nodes = names(size);
     for (let seed = 0; seed < 20; seed++) {
-      const draw = (shape: Parameters<typeof randomPartition>[0]) =>
-        parts(randomPartition(shape, nodes, createRandom(seed)), nodes);
-      assert.deepEqual(draw('one'), one);
-      assert.deepEqual(draw('majority'), majority);
-      assert.deepEqual(draw('minority-third'), minorityThird);
+      const partitionFor = (shape: Parameters<typeof randomPartition>[0]) =>
+        groupSizes(randomPartition(shape, nodes, createRandom(seed)), nodes);
+      assert.deepEqual(partitionFor('one'), one);
+      assert.deepEqual(partitionFor('majority'), majority);
+      assert.deepEqual(partitionFor('minority-third'), minorityThird);
     }
   }
 });
@@ -42,7 +42,10 @@ test('in a majorities-ring partition, each node receives messages from a differe
   for (const size of [3, 5, 7, 9]) {
     const nodes = names(size);
     for (let seed = 0; seed < 20; seed++) {
-      const views = heard(randomPartition('majorities-ring', nodes, createRandom(seed)), nodes);
+      const views = reachableSenders(
+        randomPartition('majorities-ring', nodes, createRandom(seed)),
+        nodes,
+      );
       for (const view of views) assert.ok(view.length > size / 2, `${size}: ${view}`);
       if (size <= 5) {
         assert.equal(new Set(views.map((view) => view.join())).size, size);
@@ -69,11 +72,11 @@ test('a three-node ring partition has only one-way links, but stays connected', 
 
 test('the partitioned nodes differ between seeds, and repeat for the same seed', () => {
   const nodes = names(5);
-  const draw = (seed: number) =>
+  const partitionFor = (seed: number) =>
     describeGrudge(randomPartition('one', nodes, createRandom(seed)), nodes);
-  const drawn = new Set(Array.from({ length: 50 }, (_, seed) => draw(seed)));
-  assert.equal(drawn.size, 5);
-  assert.equal(draw(7), draw(7));
+  const distinct = new Set(Array.from({ length: 50 }, (_, seed) => partitionFor(seed)));
+  assert.equal(distinct.size, 5);
+  assert.equal(partitionFor(7), partitionFor(7));
 });
 
 test('describeGrudge summarizes a partition by its groups, or by which nodes can reach each other', () => {

@@ -40,16 +40,16 @@ function classify({
   faults,
   writes,
 }: Scenario): ClassifiedOperation[] {
-  const happenings: [ms: number, happen: (history: History) => void][] = faults.map(
+  const timedEvents: [ms: number, happen: (history: History) => void][] = faults.map(
     ([ms, event]) => [ms, (history) => history.fault(ms, event)],
   );
   writes.forEach(([ms, node, [endMs, completion] = [ms + 1000, timedOut]], number) => {
     const client = number * nodes.length + node;
-    happenings.push([ms, (history) => history.invoke(ms, client, write)]);
-    happenings.push([endMs, (history) => history.complete(endMs, client, write, completion)]);
+    timedEvents.push([ms, (history) => history.invoke(ms, client, write)]);
+    timedEvents.push([endMs, (history) => history.complete(endMs, client, write, completion)]);
   });
   const history = new History();
-  for (const [, happen] of happenings.sort(([a], [b]) => a - b)) happen(history);
+  for (const [, happen] of timedEvents.sort(([a], [b]) => a - b)) happen(history);
   return classifyOperations(history.events, {
     nodes,
     clientTimeoutMs: 1000,
@@ -63,9 +63,9 @@ const attainability = (scenario: Scenario): string[] =>
 const bound = (scenario: Scenario): AvailabilityBound => availabilityBound(classify(scenario));
 
 /** Creates a partition event from the senders that each receiver is cut off from. */
-function cut(deaf: { readonly [receiver: string]: readonly string[] }): FaultEvent {
+function cut(blockedSenders: { readonly [receiver: string]: readonly string[] }): FaultEvent {
   const grudge: Grudge = new Map(
-    Object.entries(deaf).map(([receiver, senders]) => [receiver, new Set(senders)]),
+    Object.entries(blockedSenders).map(([receiver, senders]) => [receiver, new Set(senders)]),
   );
   return { f: 'start-partition', shape: 'one', grudge };
 }
@@ -127,11 +127,11 @@ test('if one node cannot send or cannot receive, only requests to that node coun
     [10, 2],
   ] as const;
   const faults = (event: FaultEvent) => [[0, event]] as const;
-  const deaf = faults(cut({ n0: ['n1', 'n2'] }));
-  const mute = faults(cut({ n1: ['n0'], n2: ['n0'] }));
+  const cannotReceive = faults(cut({ n0: ['n1', 'n2'] }));
+  const cannotSend = faults(cut({ n1: ['n0'], n2: ['n0'] }));
   const others = ['unattainable', 'attainable', 'attainable'];
-  assert.deepEqual(attainability({ faults: deaf, writes }), others);
-  assert.deepEqual(attainability({ faults: mute, writes }), others);
+  assert.deepEqual(attainability({ faults: cannotReceive, writes }), others);
+  assert.deepEqual(attainability({ faults: cannotSend, writes }), others);
 });
 
 test('a request counts as answerable if its node can receive via one peer and send via another', () => {
@@ -294,7 +294,7 @@ test('availabilityBound totals answerable and unanswerable requests, and groups 
     [100, cut({ n0: ['n1', 'n2'] })],
     [1500, healed],
   ] as const;
-  const figures = bound({
+  const result = bound({
     faults,
     writes: [
       [10, 0, [12, { type: 'ok' }]],
@@ -308,7 +308,7 @@ test('availabilityBound totals answerable and unanswerable requests, and groups 
       [450, 2],
     ],
   });
-  assert.deepEqual(figures, {
+  assert.deepEqual(result, {
     attainable: 7,
     attained: 3,
     attainedShare: 0.4286,

@@ -117,15 +117,15 @@ test('sending a message with an unknown sender or receiver throws', () => {
 
 test('latencies have the configured mean and distribution', () => {
   const random = createRandom(5);
-  const draw = (latency: Latency) =>
+  const sample = (latency: Latency) =>
     Array.from({ length: 20_000 }, () => randomLatencyMs(latency, random));
   const mean = (values: number[]) => values.reduce((sum, value) => sum + value, 0) / values.length;
-  const constant = draw({ meanMs: 20, distribution: 'constant' });
+  const constant = sample({ meanMs: 20, distribution: 'constant' });
   assert.ok(constant.every((ms) => ms === 20));
-  const uniform = draw({ meanMs: 20, distribution: 'uniform' });
+  const uniform = sample({ meanMs: 20, distribution: 'uniform' });
   assert.ok(uniform.every((ms) => ms >= 0 && ms < 40));
   assert.ok(Math.abs(mean(uniform) - 20) < 0.5);
-  const exponential = draw({ meanMs: 20, distribution: 'exponential' });
+  const exponential = sample({ meanMs: 20, distribution: 'exponential' });
   assert.ok(exponential.every((ms) => ms >= 0));
   assert.ok(Math.abs(mean(exponential) - 20) < 0.5);
   const beyondTwice = exponential.filter((ms) => ms > 40).length / exponential.length;
@@ -139,9 +139,9 @@ test('the first ten messages to a stopped node are kept for its restart, and the
   await clock.advance(100);
   assert.deepEqual(deliveries, []);
   assert.equal(events.filter((event) => event === 'lose').length, 4);
-  const kept = network.bringUp('n1');
+  const buffered = network.bringUp('n1');
   send('c0', 'n1', 'init');
-  network.redeliver(kept);
+  network.redeliver(buffered);
   assert.deepEqual(
     deliveries.map(({ type }) => type),
     ['init', ...Array.from({ length: 10 }, (_, number) => `m${number}`)],
@@ -153,14 +153,14 @@ test('messages in flight to a killed node do not reach its next incarnation befo
   const { clock, network, send, events, deliveries } = start();
   for (let number = 0; number < 13; number++) send('n0', 'n1', `m${number}`);
   network.takeDown('n1');
-  const kept = network.bringUp('n1');
+  const buffered = network.bringUp('n1');
   send('c0', 'n1', 'init');
   await clock.advance(100);
   assert.deepEqual(
     deliveries.map(({ type, atMs }) => [type, atMs]),
     [['init', 0]],
   );
-  network.redeliver(kept);
+  network.redeliver(buffered);
   await clock.advance(0);
   // The message that was already dequeued is lost, as are those beyond the buffer limit of ten.
   assert.deepEqual(
@@ -186,17 +186,17 @@ test('a partition also blocks the messages that were buffered while their receiv
 
 test('messages are dropped when the receiver cannot accept more', async () => {
   const { clock, network, send, events } = start();
-  let hasRoom = true;
+  let canAccept = true;
   const taken: string[] = [];
   network.add(
     'n9',
     'server',
     ({ message }) => taken.push(message.body.type),
-    () => hasRoom,
+    () => canAccept,
   );
   send('n0', 'n9', 'first');
   await clock.advance(20);
-  hasRoom = false;
+  canAccept = false;
   send('n0', 'n9', 'second');
   await clock.advance(20);
   assert.deepEqual(taken, ['first']);

@@ -16,14 +16,14 @@ function arrivals(link: Partial<Link>, streams: readonly (readonly number[])[]):
   const wire = new Wire({ clock, random, link: { ...perfectLink, ...link }, jitterMs: 0 });
   const times = streams.map((writes) => {
     const stream = wire.open(clock);
-    const own: number[] = [];
+    const streamTimes: number[] = [];
     for (const [at, bytes] of writes.entries()) {
       stream.write(bytes, (_, isLast) => {
-        assert.equal(own.length, at, 'a stream delivers in order');
-        if (isLast) own.push(Math.round(clock.now()));
+        assert.equal(streamTimes.length, at, 'a stream delivers in order');
+        if (isLast) streamTimes.push(Math.round(clock.now()));
       });
     }
-    return own;
+    return streamTimes;
   });
   while (clock.runNext(Number.POSITIVE_INFINITY));
   return times;

@@ -82,7 +82,7 @@ async function startsEachSecond(conditions: Conditions): Promise<number[]> {
       },
       complete: () => {},
     },
-    onMalformedReply: (_node, fault) => assert.fail(fault),
+    onMalformedReply: (_node, problem) => assert.fail(problem),
   });
   await virtual.advance(3000);
   return starts.slice(0, 3);
@@ -140,7 +140,7 @@ test('each client sends its final operations sequentially, regardless of earlier
       if (dest === 'n1') network.send({ src: dest, dest: src, body: reply });
     });
   }
-  const told: string[] = [];
+  const events: string[] = [];
   const write = (value: number): Operation => ({ f: 'write', key: 0, value });
   const load = new Load<Operation, Completion, Body>({
     clock,
@@ -152,25 +152,25 @@ test('each client sends its final operations sequentially, regardless of earlier
     clientTimeoutMs: 1000,
     workload: {
       next: () => assert.fail('the rate is 0'),
-      replaceProcess: (client) => void told.push(`client ${client} is replaced`),
+      replaceProcess: (client) => void events.push(`client ${client} is replaced`),
       completed: (client, { value }, { type }) =>
-        void told.push(`client ${client} is told that ${value} ended ${type}`),
+        void events.push(`client ${client} is told that ${value} ended ${type}`),
     },
     protocol: linKvProtocol,
     history: {
       invoke: (ms, process, { value }) =>
-        void told.push(`${ms} ms: process ${process} asks ${value}`),
+        void events.push(`${ms} ms: process ${process} asks ${value}`),
       complete: () => {},
     },
-    onMalformedReply: (_node, fault) => assert.fail(fault),
+    onMalformedReply: (_node, problem) => assert.fail(problem),
   });
   await load.finish();
-  const asked = load.runOnAllClients((client) =>
+  const finished = load.runOnAllClients((client) =>
     client === 2 ? [] : [write(client), write(client + 10)],
   );
   await clock.advance(3000);
-  await asked;
-  assert.deepEqual(told, [
+  await finished;
+  assert.deepEqual(events, [
     '0 ms: process 0 asks 0',
     '0 ms: process 1 asks 1',
     'client 0 is told that 0 ended ok',
@@ -185,7 +185,7 @@ test('each client sends its final operations sequentially, regardless of earlier
 });
 
 /** A node whose replies the test triggers, and a client with a timeout of 1 s. */
-function lateNode(replacesClients: boolean) {
+function manualReplyNode(replacesClients: boolean) {
   const clock = new VirtualClock();
   const network = new MaelstromNetwork({
     clock,
@@ -214,14 +214,14 @@ function lateNode(replacesClients: boolean) {
       invoke: (_ms, _process, _operation, client) => void clients.push(client),
       complete: () => {},
     },
-    onMalformedReply: (_node, fault) => assert.fail(fault),
+    onMalformedReply: (_node, problem) => assert.fail(problem),
   });
   const write: Operation = { f: 'write', key: 0, value: 1 };
   return { clock, answers, clients, write: () => load.runOnAllClients(() => [write]) };
 }
 
 test('replying to a client that has timed out and been replaced throws ReceiverGone', async () => {
-  const { clock, answers, clients, write } = lateNode(true);
+  const { clock, answers, clients, write } = manualReplyNode(true);
   void write();
   await clock.advance(1200);
   // The timed-out client is closed and replaced only when its next request is due.
@@ -241,7 +241,7 @@ test('replying to a client that has timed out and been replaced throws ReceiverG
 });
 
 test('without replacesClients, a client ignores a reply that arrives after its timeout', async () => {
-  const { clock, answers, clients, write } = lateNode(false);
+  const { clock, answers, clients, write } = manualReplyNode(false);
   void write();
   await clock.advance(1200);
   void write();

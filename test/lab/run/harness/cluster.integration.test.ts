@@ -20,19 +20,19 @@ import { hangMs } from '../../../support/process.ts';
 import { nodeProgram, store } from './run-harness.ts';
 
 /** A clock that keeps slow nodes from timing out. */
-const patientClock: Clock = {
+const longTimeoutClock: Clock = {
   ...realClock,
   after: (ms, action) => realClock.after(ms < 5000 ? ms : hangMs, action),
 };
 
 /** A cluster of test/lab/nodes/puppet.ts processes, and a client that controls them. */
-class PuppetCluster {
-  readonly clock = new TimerScope(patientClock);
+class ScriptedCluster {
+  readonly clock = new TimerScope(longTimeoutClock);
   readonly events: NetworkEvent[] = [];
   readonly badLines: string[] = [];
   readonly lateLines: string[] = [];
   readonly restarted: string[] = [];
-  readonly surplus: string[] = [];
+  readonly trailingTexts: string[] = [];
   overflowed = 0;
   readonly network = new MaelstromNetwork({
     clock: this.clock,
@@ -46,7 +46,7 @@ class PuppetCluster {
   readonly cluster: Cluster;
   readonly client = new Client(this.network, this.clock, 'c9');
   /** Unsolicited messages from the nodes. */
-  readonly said: Json[] = [];
+  readonly received: Json[] = [];
   #onRestarted: () => void = () => {};
 
   constructor(nodes: readonly string[]) {
@@ -59,7 +59,7 @@ class PuppetCluster {
       network: this.network,
       clock: this.clock,
       onBadLine: ({ problem, isLate }) => (isLate ? this.lateLines : this.badLines).push(problem),
-      onTrailingText: (_, text) => this.surplus.push(text),
+      onTrailingText: (_, text) => this.trailingTexts.push(text),
       onStderrLine: () => {},
       onRestarted: (node) => {
         this.restarted.push(node);
@@ -67,10 +67,12 @@ class PuppetCluster {
       },
       onOverflow: () => this.overflowed++,
     });
-    this.network.add('c8', 'client', ({ message }) => this.said.push(message.body['text'] ?? null));
+    this.network.add('c8', 'client', ({ message }) =>
+      this.received.push(message.body['text'] ?? null),
+    );
   }
 
-  async ask(node: string, type: string, text = ''): Promise<Body> {
+  async call(node: string, type: string, text = ''): Promise<Body> {
     const reply = await Promise.race([
       this.client.call(node, { type, text }, 5000),
       this.cluster.failed,
@@ -79,7 +81,7 @@ class PuppetCluster {
     return reply;
   }
 
-  tell(node: string, type: string, text: string): void {
+  send(node: string, type: string, text: string): void {
     this.network.send({ src: 'c9', dest: node, body: { type, text } });
   }
 
@@ -88,7 +90,7 @@ class PuppetCluster {
   }
 
   /** Waits until pending output has been read. */
-  turn(): Promise<void> {
+  nextTurn(): Promise<void> {
     return new Promise((resolve) => setImmediate(resolve));
   }
 
@@ -104,27 +106,27 @@ class PuppetCluster {
 
 async function withCluster(
   nodes: readonly string[],
-  play: (puppets: PuppetCluster) => Promise<void>,
+  run: (scripted: ScriptedCluster) => Promise<void>,
 ): Promise<void> {
-  const puppets = new PuppetCluster(nodes);
+  const scripted = new ScriptedCluster(nodes);
   try {
-    await puppets.cluster.start();
-    await play(puppets);
+    await scripted.cluster.start();
+    await run(scripted);
   } finally {
-    puppets.clock.end();
-    await puppets.cluster.stop();
+    scripted.clock.end();
+    await scripted.cluster.stop();
   }
 }
 
 /** Makes a node print `text`, and returns before this process has read it. */
-async function letPrint(puppets: PuppetCluster, node: string, text: string): Promise<void> {
-  const file = join(puppets.logs, 'printed');
-  puppets.network.send({ src: 'c9', dest: node, body: { type: 'print', text, file } });
-  await puppets.turn();
-  const moment = new Int32Array(new SharedArrayBuffer(4));
+async function printFromNode(scripted: ScriptedCluster, node: string, text: string): Promise<void> {
+  const file = join(scripted.logs, 'printed');
+  scripted.network.send({ src: 'c9', dest: node, body: { type: 'print', text, file } });
+  await scripted.nextTurn();
+  const sleepCell = new Int32Array(new SharedArrayBuffer(4));
   for (let waitedMs = 0; !existsSync(file); waitedMs += 10) {
     assert.ok(waitedMs < hangMs, 'timed out waiting for the node to print');
-    Atomics.wait(moment, 0, 0, 10);
+    Atomics.wait(sleepCell, 0, 0, 10);
   }
 }
 
@@ -142,51 +144,51 @@ function isAlive(pid: Json | undefined): boolean {
 }
 
 test('a killed node is restarted with the same arguments and environment, and receives a new init message', () =>
-  withCluster(['n1', 'n2'], async (puppets) => {
-    const { cluster } = puppets;
-    const before = await puppets.ask('n1', 'who');
+  withCluster(['n1', 'n2'], async (scripted) => {
+    const { cluster } = scripted;
+    const before = await scripted.call('n1', 'who');
     assert.deepEqual(cluster.kill(['n1']), ['n1']);
     assert.deepEqual(cluster.kill(['n1']), [], 'a killed node cannot be killed again');
     assert.deepEqual(cluster.pause(['n1']), [], 'a killed node cannot be paused');
     assert.deepEqual(cluster.startAll(), ['n1']);
-    await puppets.untilRestarted(1);
-    const now = await puppets.ask('n1', 'who');
+    await scripted.untilRestarted(1);
+    const now = await scripted.call('n1', 'who');
     assert.notEqual(now['pid'], before['pid']);
     assert.equal(isAlive(before['pid']), false);
     assert.deepEqual(now['heard'], ['init', 'who']);
     assert.deepEqual(now['args'], ['--colour', 'red']);
     assert.equal(now['run'], 'this run');
     assert.deepEqual(
-      (await puppets.ask('n2', 'who'))['heard'],
+      (await scripted.call('n2', 'who'))['heard'],
       ['init', 'who'],
       'n2 was not restarted',
     );
   }));
 
 test('after a node replies to a client that has left the network, the harness silently ignores its further output', () =>
-  withCluster(['n1', 'n2'], async (puppets) => {
-    const { client } = puppets;
+  withCluster(['n1', 'n2'], async (scripted) => {
+    const { client } = scripted;
     const late = JSON.stringify({
       src: 'n1',
       dest: 'c0',
       body: { type: 'init_ok', in_reply_to: 1 },
     });
-    await letPrint(puppets, 'n1', `${late}\n${messageLine('n1', 'unheard')}`);
-    while (puppets.lateLines.length === 0) await puppets.turn();
-    assert.deepEqual(puppets.lateLines, [
+    await printFromNode(scripted, 'n1', `${late}\n${messageLine('n1', 'unheard')}`);
+    while (scripted.lateLines.length === 0) await scripted.nextTurn();
+    assert.deepEqual(scripted.lateLines, [
       'n1 sent init_ok to c0, which had already received its reply and left',
     ]);
     void client.call('n1', { type: 'echo' }, 60_000);
-    await puppets.wait(50);
+    await scripted.wait(50);
     client.giveUp();
-    assert.equal((await puppets.ask('n2', 'who')).type, 'who_ok');
-    assert.deepEqual([puppets.said, puppets.badLines], [[], []]);
+    assert.equal((await scripted.call('n2', 'who')).type, 'who_ok');
+    assert.deepEqual([scripted.received, scripted.badLines], [[], []]);
   }));
 
 /** Starts a shell script as a node, and returns the resulting startup failure. */
 async function failureOf(
   script: string,
-  isHeard: (words: string) => boolean = () => true,
+  isOutputRead: (explanation: string) => boolean = () => true,
 ): Promise<string> {
   const directory = mkdtempSync(join(store, 'program-'));
   const bin = join(directory, 'node');
@@ -215,8 +217,8 @@ async function failureOf(
   const started = cluster.start().catch((error) => {
     failure = error;
   });
-  const asked = { client: 'c0', type: 'init', msgId: 1 };
-  while (failure === null && !isHeard(cluster.explainMissingReply('n1', asked))) {
+  const request = { client: 'c0', type: 'init', msgId: 1 };
+  while (failure === null && !isOutputRead(cluster.explainMissingReply('n1', request))) {
     await new Promise((resolve) => setTimeout(resolve, 10));
   }
   await clock.advance(10_000);
@@ -229,7 +231,7 @@ test('if a node does not reply to init, the error shows what it printed instead'
   const answer = '{"src":"n1","dest":"c0","body":{"type":"init_ok","in_reply_to":1}}';
   const unfinished = `#!/bin/sh\nread line; printf '${answer}'; read line\n`;
   assert.match(
-    await failureOf(unfinished, (words) => words.includes('no newline')),
+    await failureOf(unfinished, (explanation) => explanation.includes('no newline')),
     /^node n1 did not answer init within 10000 ms\nThe node printed this .*no newline.*\n {2}\{"src"/s,
   );
 });
@@ -258,9 +260,9 @@ test('cluster startup fails immediately if a node exits or prints an invalid lin
 });
 
 test('the harness adds an ID to a message and preserves its content, whatever its JSON formatting', () =>
-  withCluster(['n1', 'n2'], async (puppets) => {
+  withCluster(['n1', 'n2'], async (scripted) => {
     const body = '{"type":"note","text":"é }","number":1.0}';
-    const spellings = [
+    const encodings = [
       `{"src":"n1","dest":"n2","body":${body}}`,
       `{"id":7,"src":"n1","dest":"n2","body":${body}}`,
       `{"src":"n1","dest":"n2","body":${body},"id":7}`,
@@ -268,145 +270,145 @@ test('the harness adds an ID to a message and preserves its content, whatever it
       `{ "body": ${body}, "dest": "n2", "src": "n1" }`,
       `{"src":"\\u006e1","dest":"n2","body":${body}}`,
     ];
-    puppets.tell('n1', 'print', `${spellings.join('\n')}\n`);
-    await puppets.ask('n1', 'echo');
-    const { lines } = await puppets.ask('n2', 'lines');
+    scripted.send('n1', 'print', `${encodings.join('\n')}\n`);
+    await scripted.call('n1', 'echo');
+    const { lines } = await scripted.call('n2', 'lines');
     const [, ...notes] = (lines as string[]).slice(0, -1).map((line) => line.split(',"src"'));
     assert.deepEqual(
       notes.map(([, ...rest]) => rest.join(',"src"')),
-      spellings.map(() => `:"n1","dest":"n2","body":${body}}`),
+      encodings.map(() => `:"n1","dest":"n2","body":${body}}`),
     );
     const ids = notes.map(([id = '']) => Number(/^\{"id":(\d+)$/.exec(id)?.[1]));
     assert.equal(ids[0], Math.min(...ids));
-    assert.equal(new Set(ids).size, spellings.length, `message IDs must be unique: ${ids}`);
+    assert.equal(new Set(ids).size, encodings.length, `message IDs must be unique: ${ids}`);
   }));
 
 test('a restarted node receives init, then the first messages that arrived while it was down', () =>
-  withCluster(['n1'], async (puppets) => {
-    puppets.cluster.kill(['n1']);
-    for (let number = 0; number < 15; number++) puppets.tell('n1', `m${number}`, '');
-    puppets.cluster.startAll();
-    await puppets.untilRestarted(1);
-    const kept = Array.from({ length: 10 }, (_, number) => `m${number}`);
-    assert.deepEqual((await puppets.ask('n1', 'who'))['heard'], ['init', ...kept, 'who']);
+  withCluster(['n1'], async (scripted) => {
+    scripted.cluster.kill(['n1']);
+    for (let number = 0; number < 15; number++) scripted.send('n1', `m${number}`, '');
+    scripted.cluster.startAll();
+    await scripted.untilRestarted(1);
+    const buffered = Array.from({ length: 10 }, (_, number) => `m${number}`);
+    assert.deepEqual((await scripted.call('n1', 'who'))['heard'], ['init', ...buffered, 'who']);
   }));
 
 test('complete lines from a killed node are delivered, and a truncated line is not an error', () =>
-  withCluster(['n1'], async (puppets) => {
-    await letPrint(puppets, 'n1', `${messageLine('n1', 'my last words')}{"src":"n1","de`);
-    puppets.cluster.kill(['n1']);
-    puppets.cluster.startAll();
-    await puppets.untilRestarted(1);
-    assert.deepEqual(puppets.said, ['my last words']);
-    assert.deepEqual(puppets.badLines, []);
-    assert.equal((await puppets.ask('n1', 'echo', 'hello'))['text'], 'hello');
+  withCluster(['n1'], async (scripted) => {
+    await printFromNode(scripted, 'n1', `${messageLine('n1', 'my last words')}{"src":"n1","de`);
+    scripted.cluster.kill(['n1']);
+    scripted.cluster.startAll();
+    await scripted.untilRestarted(1);
+    assert.deepEqual(scripted.received, ['my last words']);
+    assert.deepEqual(scripted.badLines, []);
+    assert.equal((await scripted.call('n1', 'echo', 'hello'))['text'], 'hello');
   }));
 
 test('a complete invalid line is reported even if the node has since been killed', () =>
-  withCluster(['n1'], async (puppets) => {
-    await letPrint(puppets, 'n1', 'no message\n');
-    puppets.cluster.kill(['n1']);
-    puppets.cluster.startAll();
-    await puppets.untilRestarted(1);
-    assert.equal(puppets.badLines.length, 1);
-    assert.match(puppets.badLines[0] ?? '', /not JSON/);
+  withCluster(['n1'], async (scripted) => {
+    await printFromNode(scripted, 'n1', 'no message\n');
+    scripted.cluster.kill(['n1']);
+    scripted.cluster.startAll();
+    await scripted.untilRestarted(1);
+    assert.equal(scripted.badLines.length, 1);
+    assert.match(scripted.badLines[0] ?? '', /not JSON/);
   }));
 
 test('the harness reads only the first message on a stdout line, and still reads later lines', () =>
-  withCluster(['n1'], async (puppets) => {
+  withCluster(['n1'], async (scripted) => {
     const [first, second] = ['a "}" in a text', 'the next'].map((text) =>
       messageLine('n1', text).trimEnd(),
     );
-    puppets.tell('n1', 'print', `${first}${second}\n`);
-    puppets.tell('n1', 'print', `${first} {"sent": 1`);
-    puppets.tell('n1', 'print', '\n');
-    await puppets.ask('n1', 'echo');
-    assert.deepEqual(puppets.said, ['a "}" in a text', 'a "}" in a text']);
-    assert.deepEqual(puppets.surplus, [second, ' {"sent": 1']);
-    assert.deepEqual(puppets.badLines, []);
+    scripted.send('n1', 'print', `${first}${second}\n`);
+    scripted.send('n1', 'print', `${first} {"sent": 1`);
+    scripted.send('n1', 'print', '\n');
+    await scripted.call('n1', 'echo');
+    assert.deepEqual(scripted.received, ['a "}" in a text', 'a "}" in a text']);
+    assert.deepEqual(scripted.trailingTexts, [second, ' {"sent": 1']);
+    assert.deepEqual(scripted.badLines, []);
   }));
 
 test('the harness ignores a node after an invalid stdout line, but reads its output again after a restart', () =>
-  withCluster(['n1'], async (puppets) => {
-    puppets.tell('n1', 'print', '\n');
-    puppets.tell('n1', 'print', messageLine('n1', 'from somebody silenced'));
-    while (puppets.badLines.length === 0) await puppets.turn();
-    puppets.cluster.kill(['n1']);
-    puppets.cluster.startAll();
-    await puppets.untilRestarted(1);
-    puppets.tell('n1', 'print', messageLine('n1', 'from the next one'));
-    await puppets.ask('n1', 'echo');
-    assert.deepEqual(puppets.said, ['from the next one']);
+  withCluster(['n1'], async (scripted) => {
+    scripted.send('n1', 'print', '\n');
+    scripted.send('n1', 'print', messageLine('n1', 'from somebody silenced'));
+    while (scripted.badLines.length === 0) await scripted.nextTurn();
+    scripted.cluster.kill(['n1']);
+    scripted.cluster.startAll();
+    await scripted.untilRestarted(1);
+    scripted.send('n1', 'print', messageLine('n1', 'from the next one'));
+    await scripted.call('n1', 'echo');
+    assert.deepEqual(scripted.received, ['from the next one']);
   }));
 
 test('a paused node sends nothing, and replies to queued requests when resumed', () =>
-  withCluster(['n1', 'n2'], async (puppets) => {
-    assert.deepEqual(puppets.cluster.pause(['n1']), ['n1']);
-    puppets.tell('n1', 'print', messageLine('n1', 'late'));
-    for (let count = 0; count < 5; count++) await puppets.ask('n2', 'echo');
-    assert.deepEqual(puppets.said, []);
-    assert.deepEqual(puppets.cluster.resumeAll(), ['n1']);
-    await puppets.ask('n1', 'echo');
-    assert.deepEqual(puppets.said, ['late']);
+  withCluster(['n1', 'n2'], async (scripted) => {
+    assert.deepEqual(scripted.cluster.pause(['n1']), ['n1']);
+    scripted.send('n1', 'print', messageLine('n1', 'late'));
+    for (let count = 0; count < 5; count++) await scripted.call('n2', 'echo');
+    assert.deepEqual(scripted.received, []);
+    assert.deepEqual(scripted.cluster.resumeAll(), ['n1']);
+    await scripted.call('n1', 'echo');
+    assert.deepEqual(scripted.received, ['late']);
   }));
 
 test('the queue of a paused node is bounded, and dropped messages are counted', () =>
-  withCluster(['n1'], async (puppets) => {
-    puppets.cluster.pause(['n1']);
+  withCluster(['n1'], async (scripted) => {
+    scripted.cluster.pause(['n1']);
     const text = 'x'.repeat(10_000);
     for (let count = 0; count < 400; count++) {
-      puppets.tell('n1', 'other', text);
-      await puppets.turn();
+      scripted.send('n1', 'other', text);
+      await scripted.nextTurn();
     }
-    const lost = puppets.events.filter((event) => event === 'lose').length;
-    assert.equal(lost, puppets.overflowed);
+    const lost = scripted.events.filter((event) => event === 'lose').length;
+    assert.equal(lost, scripted.overflowed);
     // The pipe also buffers some messages.
     assert.ok(lost > 200 && lost < 300, `${lost} of 400 lost`);
-    puppets.cluster.resumeAll();
-    const { heard } = await puppets.ask('n1', 'who');
+    scripted.cluster.resumeAll();
+    const { heard } = await scripted.call('n1', 'who');
     assert.ok(Array.isArray(heard));
     assert.equal(heard.filter((type) => type === 'other').length, 400 - lost);
   }));
 
 test('a node that is killed while paused exits, and runs when it is restarted', () =>
-  withCluster(['n1'], async (puppets) => {
-    const { pid } = await puppets.ask('n1', 'who');
-    puppets.cluster.pause(['n1']);
-    assert.deepEqual(puppets.cluster.kill(['n1']), ['n1']);
-    assert.deepEqual(puppets.cluster.resumeAll(), []);
-    puppets.cluster.startAll();
-    await puppets.untilRestarted(1);
+  withCluster(['n1'], async (scripted) => {
+    const { pid } = await scripted.call('n1', 'who');
+    scripted.cluster.pause(['n1']);
+    assert.deepEqual(scripted.cluster.kill(['n1']), ['n1']);
+    assert.deepEqual(scripted.cluster.resumeAll(), []);
+    scripted.cluster.startAll();
+    await scripted.untilRestarted(1);
     assert.equal(isAlive(pid), false);
-    await puppets.ask('n1', 'echo');
+    await scripted.call('n1', 'echo');
   }));
 
 test('a node may be killed again before it has answered init', () =>
-  withCluster(['n1', 'n2'], async (puppets) => {
-    writeFileSync(puppets.silentWhile, '');
+  withCluster(['n1', 'n2'], async (scripted) => {
+    writeFileSync(scripted.silentWhile, '');
     for (let times = 0; times < 4; times++) {
-      assert.deepEqual(puppets.cluster.kill(['n1']), ['n1']);
-      assert.deepEqual(puppets.cluster.startAll(), ['n1']);
-      assert.deepEqual(puppets.cluster.pause(['n1']), [], 'a starting node cannot be paused');
+      assert.deepEqual(scripted.cluster.kill(['n1']), ['n1']);
+      assert.deepEqual(scripted.cluster.startAll(), ['n1']);
+      assert.deepEqual(scripted.cluster.pause(['n1']), [], 'a starting node cannot be paused');
       // The early kills arrive before the old process has exited. Later, wait so that the kill hits the new process.
-      if (times > 1) await puppets.wait(times * 5);
+      if (times > 1) await scripted.wait(times * 5);
     }
-    rmSync(puppets.silentWhile);
-    await puppets.untilRestarted(1);
-    assert.deepEqual((await puppets.ask('n1', 'who'))['heard'], ['init', 'who']);
-    assert.deepEqual(puppets.restarted, ['n1']);
+    rmSync(scripted.silentWhile);
+    await scripted.untilRestarted(1);
+    assert.deepEqual((await scripted.call('n1', 'who'))['heard'], ['init', 'who']);
+    assert.deepEqual(scripted.restarted, ['n1']);
   }));
 
 test('all nodes can be killed and restarted at once, and each keeps one stderr log across restarts', async () => {
   let logs = '';
-  await withCluster(['n1', 'n2', 'n3'], async (puppets) => {
+  await withCluster(['n1', 'n2', 'n3'], async (scripted) => {
     const all = ['n1', 'n2', 'n3'];
-    assert.deepEqual(puppets.cluster.kill(all), all);
-    assert.deepEqual(puppets.cluster.startAll(), all);
-    await puppets.untilRestarted(3);
-    assert.deepEqual(puppets.cluster.pause(all), all);
-    assert.deepEqual(puppets.cluster.resumeAll(), all);
-    for (const node of all) await puppets.ask(node, 'echo');
-    logs = puppets.logs;
+    assert.deepEqual(scripted.cluster.kill(all), all);
+    assert.deepEqual(scripted.cluster.startAll(), all);
+    await scripted.untilRestarted(3);
+    assert.deepEqual(scripted.cluster.pause(all), all);
+    assert.deepEqual(scripted.cluster.resumeAll(), all);
+    for (const node of all) await scripted.call(node, 'echo');
+    logs = scripted.logs;
   });
   // The log is complete only after the nodes have exited.
   const log = readFileSync(join(logs, 'n1.log'), 'utf8');
@@ -415,11 +417,12 @@ test('all nodes can be killed and restarted at once, and each keeps one stderr l
 
 test('stopping the cluster leaves no process, whether nodes are paused, down or restarting', async () => {
   const pids: Json[] = [];
-  await withCluster(['n1', 'n2', 'n3'], async (puppets) => {
-    for (const node of ['n1', 'n2', 'n3']) pids.push((await puppets.ask(node, 'who'))['pid'] ?? 0);
-    puppets.cluster.pause(['n1']);
-    puppets.cluster.kill(['n2', 'n3']);
-    puppets.cluster.startAll();
+  await withCluster(['n1', 'n2', 'n3'], async (scripted) => {
+    for (const node of ['n1', 'n2', 'n3'])
+      pids.push((await scripted.call(node, 'who'))['pid'] ?? 0);
+    scripted.cluster.pause(['n1']);
+    scripted.cluster.kill(['n2', 'n3']);
+    scripted.cluster.startAll();
   });
   assert.deepEqual(
     pids.filter((pid) => isAlive(pid)),

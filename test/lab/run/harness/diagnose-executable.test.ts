@@ -44,10 +44,10 @@ test('startup diagnosis explains an invalid shebang line', () => {
     ['console.log(1);\n', /does not begin with "#!"/],
     ['', /is empty/],
   ];
-  for (const [content, fault] of table) {
-    const said = diagnoseExecutable(program(content));
-    if (fault === null) assert.equal(said, null, content);
-    else assert.match(said ?? 'nothing', fault, content);
+  for (const [content, pattern] of table) {
+    const diagnosis = diagnoseExecutable(program(content));
+    if (pattern === null) assert.equal(diagnosis, null, content);
+    else assert.match(diagnosis ?? 'nothing', pattern, content);
   }
 });
 
@@ -77,10 +77,10 @@ test('startup diagnosis detects a wrong CPU architecture and a missing dynamic l
   assert.match(diagnoseExecutable(program(other)) ?? '', /was built for .*, but this machine is/);
   const loader = /\/lib[^\0]*ld[^\0]*/.exec(head.toString('latin1'))?.[0];
   if (loader === undefined) return; // statically linked
-  const strange = Buffer.from(head);
-  strange.write('/bil', strange.indexOf(loader), 'latin1');
+  const missingLoader = Buffer.from(head);
+  missingLoader.write('/bil', missingLoader.indexOf(loader), 'latin1');
   assert.match(
-    diagnoseExecutable(program(strange)) ?? '',
+    diagnoseExecutable(program(missingLoader)) ?? '',
     /requires the loader \/bil.*, which does not exist/,
   );
 });

@@ -10,7 +10,7 @@ import {
 import { VirtualClock } from '../../../../src/lab/model/time/virtual-clock.ts';
 import { createRandom } from '../../../../src/raft/index.ts';
 
-const harmless: NetworkFaults = {
+const noFaults: NetworkFaults = {
   loss: 0,
   duplication: 0,
   isReordering: false,
@@ -20,7 +20,7 @@ const harmless: NetworkFaults = {
 
 /** Sends one numbered message per millisecond, and returns the order and times of their arrival. */
 async function sendThrough(
-  disturbance: Partial<NetworkFaults>,
+  faults: Partial<NetworkFaults>,
   latency: Latency = { meanMs: 10, distribution: 'constant' },
   count = 1000,
 ) {
@@ -35,7 +35,7 @@ async function sendThrough(
     },
     mayDuplicate: (body) => body.type !== 'once',
   });
-  network.setFaults(latency, { ...harmless, ...disturbance });
+  network.setFaults(latency, { ...noFaults, ...faults });
   const arrived: { number: number; atMs: number }[] = [];
   for (const [name, kind] of [
     ['n1', 'server'],
@@ -68,8 +68,8 @@ test('the network duplicates the configured share of messages, except at-most-on
   const { numbers } = await sendThrough({ duplication: 0.5 });
   const copies = numbers.length - new Set(numbers).size;
   assert.ok(copies > 190 && copies < 310, `${copies} of 500 duplicated`);
-  const doubled = numbers.filter((number, at) => numbers.indexOf(number) !== at);
-  assert.ok(doubled.every((number) => number % 2 === 1));
+  const duplicated = numbers.filter((number, at) => numbers.indexOf(number) !== at);
+  assert.ok(duplicated.every((number) => number % 2 === 1));
 });
 
 test('messages arrive out of order only if network reordering is enabled', async () => {
@@ -86,9 +86,9 @@ test('a delayed message arrives later by the configured delay', async () => {
     spikeChance: 0.1,
     spikeMs: 5000,
   });
-  const heldUp = arrived.filter(({ number, atMs }) => atMs - number > 4000);
-  assert.ok(heldUp.length > 60 && heldUp.length < 150, `${heldUp.length} of 1000 delayed`);
-  for (const { number, atMs } of heldUp) assert.equal(atMs - number, 5010);
+  const delayed = arrived.filter(({ number, atMs }) => atMs - number > 4000);
+  assert.ok(delayed.length > 60 && delayed.length < 150, `${delayed.length} of 1000 delayed`);
+  for (const { number, atMs } of delayed) assert.equal(atMs - number, 5010);
 });
 
 test('network disturbances do not affect messages to clients', async () => {

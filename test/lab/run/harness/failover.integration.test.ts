@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { describeFailover } from '../../../../src/lab/run/harness/failover.ts';
 import { repositoryFile } from '../../../support/process.ts';
-import { linKv, nodeProgram, resultsOf, runHarnessUntil, sound } from './run-harness.ts';
+import { exercised, linKv, nodeProgram, resultsOf, runHarnessUntil } from './run-harness.ts';
 
 const failover =
   /^failover: (n\d), the leader of term (\d+), was isolated at .*; (n\d) took over in term (\d+) at/m;
@@ -19,7 +19,7 @@ test('"make run" reports a leader failover that matches the node logs', async ()
     linKv,
     [...recipe.split(/\s+/), '--time-limit', '5'],
     [],
-    sound(failover),
+    exercised(failover),
   );
   assert.equal(ended.status, 0, ended.stdout);
   const [, first, firstTerm, second, secondTerm] = failover.exec(ended.stdout) ?? [];
@@ -32,7 +32,12 @@ test('"make run" reports a leader failover that matches the node logs', async ()
 
 test('--isolate-leader infers the leader of a course solution, and the report shows its roles', async () => {
   const flags = '--node-count 3 --time-limit 5 --isolate-leader'.split(' ');
-  const ended = await runHarnessUntil(repositoryFile('bin/short-raft'), flags, [], sound(failover));
+  const ended = await runHarnessUntil(
+    repositoryFile('bin/short-raft'),
+    flags,
+    [],
+    exercised(failover),
+  );
   assert.match(ended.stdout, failover);
   assert.match(ended.stdout, /invariants: held/);
   assert.match(readFileSync(join(resultsOf(ended), 'report.html'), 'utf8'), /"role":"leader"/);

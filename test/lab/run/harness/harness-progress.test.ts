@@ -17,8 +17,8 @@ test('the progress line counts a cas mismatch as a negative reply, not as a fail
   Object.assign(counts, { invoked: 19, ok: 5, fail: 8, no: 6 });
   await clock.advance(1000);
   stop();
-  const words = lines.map((line) => line.trim().replace(/ +/g, ' '));
-  assert.deepEqual(words, [
+  const normalized = lines.map((line) => line.trim().replace(/ +/g, ' '));
+  assert.deepEqual(normalized, [
     '1 s 9 op/s ok 3 fail 1 info 1',
     '2 s 10 op/s ok 2 negative 6 fail 1 info 0',
   ]);

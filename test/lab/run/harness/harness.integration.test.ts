@@ -9,13 +9,13 @@ import { readTrace } from '../../../../src/observe/trace/index.ts';
 import { repositoryFile, run } from '../../../support/process.ts';
 import { deepTest, deepUnless } from '../../../support/tiers.ts';
 import {
-  found,
+  detected,
+  exercised,
   linKv,
   nodeProgram,
   raftwright,
   resultsOf,
   runHarnessUntil,
-  sound,
   store,
 } from './run-harness.ts';
 
@@ -24,7 +24,7 @@ test('five raftwright nodes are linearizable under partitions, and the run write
     ...['--node-count', '5', '--time-limit', '4', '--rate', '200', '--concurrency', '4n'],
     ...['--nemesis', 'partition', '--nemesis-interval', '1', '--seed', '11'],
   ];
-  const ended = await runHarnessUntil(linKv, flags, [], sound(/; [1-9]\d* lost to faults/));
+  const ended = await runHarnessUntil(linKv, flags, [], exercised(/; [1-9]\d* lost to faults/));
   assert.equal(ended.status, 0, ended.stdout);
   assert.match(ended.stdout, /VALID: the history is linearizable/);
   assert.match(ended.stdout, /% of the servable requests were served: \d+ of \d+/);
@@ -89,7 +89,7 @@ test('nodes are named n1 to n5 without --node-count', async () => {
   assert.ok(existsSync(join(resultsOf(ended), 'node-logs', 'n5.log')), ended.stdout);
 });
 
-const wrong: [what: string, program: string, flags: string[], args: string[]][] = [
+const brokenNodes: [what: string, program: string, flags: string[], args: string[]][] = [
   ['each node answers from its own map', 'keeper', [], ['own']],
   ['reads return values that are 100 ms stale', 'keeper', ['--concurrency', '2n'], ['stale']],
   // A follower learns that a write is committed at least one network delay after the client does.
@@ -108,10 +108,10 @@ const wrong: [what: string, program: string, flags: string[], args: string[]][] 
   ],
 ];
 
-for (const [what, program, flags, args] of wrong) {
+for (const [what, program, flags, args] of brokenNodes) {
   deepUnless(args.includes('own'))(`a broken node is caught: ${what}`, async () => {
     const base = ['--node-count', '3', '--time-limit', '4', '--rate', '200'];
-    const isCaught = found(/INVALID/);
+    const isCaught = detected(/INVALID/);
     const ended = await runHarnessUntil(nodeProgram(program), [...base, ...flags], args, isCaught);
     assert.equal(ended.status, 1, ended.stdout);
     assert.match(ended.stdout, /INVALID/);
@@ -129,29 +129,39 @@ const badLines: [mode: string, pattern: RegExp][] = [
   ['no-body', /body is not an object/],
 ];
 
-for (const [manner, fault] of badLines) {
-  const name = `an invalid stdout line is reported with its cause: ${manner}`;
-  deepUnless(manner === 'garbage')(name, async () => {
+for (const [mode, pattern] of badLines) {
+  const name = `an invalid stdout line is reported with its cause: ${mode}`;
+  deepUnless(mode === 'garbage')(name, async () => {
     const flags = ['--node-count', '2', '--time-limit', '1.5', '--rate', '100'];
-    const ended = await runHarnessUntil(nodeProgram('misbehaved'), flags, [manner], found(fault));
+    const ended = await runHarnessUntil(
+      nodeProgram('misbehaved'),
+      flags,
+      [mode],
+      detected(pattern),
+    );
     assert.equal(ended.status, 1, ended.stdout);
     assert.match(
       ended.stdout,
       /FAULT: node n[01] printed a line to stdout that is not a valid message/,
     );
-    assert.match(ended.stdout, fault);
+    assert.match(ended.stdout, pattern);
   });
 }
 
 deepTest('a reply with an extra field makes the run invalid', async () => {
-  for (const [manner, fault] of [
+  for (const [mode, pattern] of [
     ['extra-reply', /read_ok must not have "term"/],
     ['wrong-reply', /expected write_ok, got wrote/],
   ] as const) {
     const flags = ['--node-count', '2', '--time-limit', '1', '--rate', '100'];
-    const ended = await runHarnessUntil(nodeProgram('misbehaved'), flags, [manner], found(fault));
+    const ended = await runHarnessUntil(
+      nodeProgram('misbehaved'),
+      flags,
+      [mode],
+      detected(pattern),
+    );
     assert.equal(ended.status, 1, ended.stdout);
-    assert.match(ended.stdout, fault);
+    assert.match(ended.stdout, pattern);
   }
 });
 

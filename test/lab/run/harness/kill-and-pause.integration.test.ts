@@ -8,14 +8,14 @@ import { readTrace } from '../../../../src/observe/trace/index.ts';
 import { Child, hangMs, run } from '../../../support/process.ts';
 import { deepTest, deepUnless } from '../../../support/tiers.ts';
 import {
-  found,
+  detected,
+  exercised,
   linKv,
   nodeProgram,
   type RunPredicate,
   raftwright,
   resultsOf,
   runHarnessUntil,
-  sound,
   store,
 } from './run-harness.ts';
 
@@ -31,7 +31,7 @@ deepTest('synced writes survive a kill, and runs share no data', async () => {
   let runs = 0;
   const isKilledTwice: RunPredicate = (ended) => {
     runs++;
-    return sound(/nodes restarted: ([2-9]|\d\d)/)(ended);
+    return exercised(/nodes restarted: ([2-9]|\d\d)/)(ended);
   };
   for (let times = 0; times < 2; times++) {
     const ended = await runHarnessUntil(
@@ -49,18 +49,18 @@ deepTest('synced writes survive a kill, and runs share no data', async () => {
   assert.equal(readdirSync(data).length, runs, 'each run has its own data directory');
 });
 
-for (const [what, manner] of [
+for (const [what, mode] of [
   ['its unsynced writes', 'lazy'],
   ['everything', 'forgetful'],
 ] as const) {
   const name = `a broken node is caught: it loses ${what} when it is killed`;
-  deepUnless(manner === 'lazy')(name, async () => {
+  deepUnless(mode === 'lazy')(name, async () => {
     const data = mkdtempSync(join(store, 'data-'));
     const ended = await runHarnessUntil(
       nodeProgram('keeper'),
       kills,
-      [manner, data],
-      found(/INVALID/),
+      [mode, data],
+      detected(/INVALID/),
     );
     assert.equal(ended.status, 1, ended.stdout);
     const history = join(resultsOf(ended), 'history.jsonl');
@@ -71,8 +71,8 @@ for (const [what, manner] of [
 
 test('a node that cannot restart aborts the run', async () => {
   const data = mkdtempSync(join(store, 'data-'));
-  const breaksOff: RunPredicate = ({ status }) => status === 255;
-  const ended = await runHarnessUntil(nodeProgram('keeper'), kills, ['locked', data], breaksOff);
+  const isAborted: RunPredicate = ({ status }) => status === 255;
+  const ended = await runHarnessUntil(nodeProgram('keeper'), kills, ['locked', data], isAborted);
   assert.equal(ended.status, 255, ended.stdout);
   assert.match(ended.stdout, /node n0 answered init with .*EEXIST: file already exists/);
 });
@@ -88,10 +88,15 @@ deepTest(
       nodeProgram('leases'),
       pauses,
       ['clock'],
-      sound(/paused: [1-9]/),
+      exercised(/paused: [1-9]/),
     );
     assert.equal(right.status, 0, right.stdout);
-    const wrong = await runHarnessUntil(nodeProgram('leases'), pauses, ['ticks'], found(/INVALID/));
+    const wrong = await runHarnessUntil(
+      nodeProgram('leases'),
+      pauses,
+      ['ticks'],
+      detected(/INVALID/),
+    );
     assert.equal(wrong.status, 1, wrong.stdout);
   },
 );
@@ -101,8 +106,8 @@ test('three raftwright nodes with default settings survive kills, pauses and par
     ...['--node-count', '3', '--time-limit', '4', '--rate', '200', '--seed', '2'],
     ...['--nemesis', 'pause,partition,kill', '--nemesis-interval', '1'],
   ];
-  const isHit = /paused: [1-9].*nodes restarted: [1-9]/s;
-  const ended = await runHarnessUntil(linKv, flags, [], sound(isHit));
+  const faultsPattern = /paused: [1-9].*nodes restarted: [1-9]/s;
+  const ended = await runHarnessUntil(linKv, flags, [], exercised(faultsPattern));
   assert.equal(ended.status, 0, ended.stdout);
   const log = readFileSync(join(resultsOf(ended), 'node-logs', 'n0.log'), 'utf8');
   const [, data] = /data in (.*)\/n0\//.exec(log) ?? [];
@@ -159,13 +164,13 @@ test('a run that is interrupted before its nodes have started aborts immediately
 
 /** Waits until the process with this PID has exited. */
 async function ended(pid: number): Promise<void> {
-  for (let waitedMs = 0; isThere(pid); waitedMs += 20) {
+  for (let waitedMs = 0; isAlive(pid); waitedMs += 20) {
     assert.ok(waitedMs < hangMs, `process ${pid} is still running`);
     await new Promise((resolve) => setTimeout(resolve, 20));
   }
 }
 
-function isThere(pid: number): boolean {
+function isAlive(pid: number): boolean {
   try {
     return process.kill(pid, 0);
   } catch {

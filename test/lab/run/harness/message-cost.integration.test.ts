@@ -19,7 +19,7 @@ test('--message-cost delays reading node output until the CPU cost of earlier me
     latency: { meanMs: 0, distribution: 'constant' },
     onEvent: () => {},
   });
-  let pay: (() => void) | null = null;
+  let finishCharge: (() => void) | null = null;
   let isFree = true;
   const cluster = new Cluster({
     nodes: ['n1'],
@@ -35,16 +35,16 @@ test('--message-cost delays reading node output until the CPU cost of earlier me
     onOverflow: () => {},
     onRead: (_lines, done) => {
       if (isFree) done();
-      else pay = done;
+      else finishCharge = done;
     },
   });
-  const said: string[] = [];
-  network.add('c8', 'client', ({ message }) => said.push(String(message.body['text'])));
+  const received: string[] = [];
+  network.add('c8', 'client', ({ message }) => received.push(String(message.body['text'])));
   network.add('c9', 'client', () => {});
-  const until = async (isSo: () => boolean): Promise<void> => {
-    while (!isSo()) await new Promise((resolve) => setTimeout(resolve, 1));
+  const until = async (condition: () => boolean): Promise<void> => {
+    while (!condition()) await new Promise((resolve) => setTimeout(resolve, 1));
   };
-  const letSay = async (text: string): Promise<void> => {
+  const sendFromNode = async (text: string): Promise<void> => {
     const file = join(directory, text);
     const line = JSON.stringify({ src: 'n1', dest: 'c8', body: { type: 'say', text } });
     network.send({ src: 'c9', dest: 'n1', body: { type: 'print', text: `${line}\n`, file } });
@@ -53,15 +53,15 @@ test('--message-cost delays reading node output until the CPU cost of earlier me
   try {
     await cluster.start();
     isFree = false;
-    await letSay('first');
-    await until(() => pay !== null);
-    await letSay('second');
+    await sendFromNode('first');
+    await until(() => finishCharge !== null);
+    await sendFromNode('second');
     cluster.kill(['n1']);
-    assert.deepEqual(said, ['first']);
+    assert.deepEqual(received, ['first']);
     isFree = true;
-    (pay as (() => void) | null)?.();
-    await until(() => said.length === 2);
-    assert.deepEqual(said, ['first', 'second']);
+    (finishCharge as (() => void) | null)?.();
+    await until(() => received.length === 2);
+    assert.deepEqual(received, ['first', 'second']);
   } finally {
     await cluster.stop();
   }

@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after } from 'node:test';
 import { fileURLToPath } from 'node:url';
-import { type Ended, repositoryFile, run } from '../../../support/process.ts';
+import { type ProcessResult, repositoryFile, run } from '../../../support/process.ts';
 
 export const raftwright: string = programBeside('patient-raftwright');
 export const linKv: string = repositoryFile('bin/lin-kv');
@@ -25,19 +25,19 @@ export function nodeProgram(name: string): string {
 }
 
 /** Whether a run produced the outcome that a test waits for. */
-export type RunPredicate = (ended: Ended) => boolean;
+export type RunPredicate = (ended: ProcessResult) => boolean;
 
 /** Holds if the verdict is not unknown. */
 const hasVerdict: RunPredicate = ({ status }) => status !== 2;
 
-/** Returns a predicate that retries a run until its output matches `happened`. An invalid run is never retried. */
-export function sound(happened: RegExp): RunPredicate {
-  return ({ status, stdout }) => status === 1 || (status !== 2 && happened.test(stdout));
+/** Returns a predicate that retries a run until its output matches `pattern`. An invalid run is never retried. */
+export function exercised(pattern: RegExp): RunPredicate {
+  return ({ status, stdout }) => status === 1 || (status !== 2 && pattern.test(stdout));
 }
 
 /** Returns a predicate that accepts a run whose output reports the expected bug. */
-export function found(fault: RegExp): RunPredicate {
-  return ({ status, stdout }) => status === 1 && fault.test(stdout);
+export function detected(pattern: RegExp): RunPredicate {
+  return ({ status, stdout }) => status === 1 && pattern.test(stdout);
 }
 
 /** The maximum factor by which a run is extended on a slow machine. */
@@ -51,28 +51,28 @@ export async function runHarnessUntil(
   bin: string,
   flags: readonly string[],
   args: readonly string[] = [],
-  shows: RunPredicate = hasVerdict,
-): Promise<Ended> {
-  for (let times = 1; ; times *= 2) {
+  isAccepted: RunPredicate = hasVerdict,
+): Promise<ProcessResult> {
+  for (let factor = 1; ; factor *= 2) {
     const ended = await run(raftwright, [
       'test',
       ...['-w', 'lin-kv', '--bin', bin, '--store', store],
-      ...prolonged(flags, times),
+      ...scaleTimeFlags(flags, factor),
       ...(args.length > 0 ? ['--', ...args] : []),
     ]);
-    if (shows(ended) || times === maxTimeFactor) return ended;
+    if (isAccepted(ended) || factor === maxTimeFactor) return ended;
   }
 }
 
-function prolonged(flags: readonly string[], times: number): string[] {
+function scaleTimeFlags(flags: readonly string[], factor: number): string[] {
   return flags.map((word, at) => {
     const isTime = ['--time-limit', '--quiet-time'].includes(flags[at - 1] ?? '');
-    return isTime ? `${Number(word) * times}` : word;
+    return isTime ? `${Number(word) * factor}` : word;
   });
 }
 
 /** Extracts a run's results directory from its stdout. */
-export function resultsOf({ stdout }: Ended): string {
+export function resultsOf({ stdout }: ProcessResult): string {
   const report = /report: (\S+)/.exec(stdout)?.[1] ?? '';
   return join(process.cwd(), report, '..');
 }

@@ -7,7 +7,7 @@ import { describe, test } from 'node:test';
 import { repositoryFile, run } from '../../../support/process.ts';
 import { deepTest, deepUnless } from '../../../support/tiers.ts';
 import {
-  found,
+  detected,
   nodeProgram,
   type RunPredicate,
   raftwright,
@@ -17,28 +17,28 @@ import {
 
 const base = ['--node-count', '3', '--concurrency', '4n', '--quiet-time', '0.5'];
 
-function bench(
+function runWorkload(
   workload: string,
   bin: string,
   flags: readonly string[],
   args: readonly string[],
-  shows?: RunPredicate,
+  isAccepted?: RunPredicate,
 ) {
-  return runHarnessUntil(bin, ['-w', workload, ...base, ...flags], args, shows);
+  return runHarnessUntil(bin, ['-w', workload, ...base, ...flags], args, isAccepted);
 }
 
-const sound: [workload: string, verdictPattern: RegExp][] = [
+const correctRuns: [workload: string, verdictPattern: RegExp][] = [
   ['txn-list-append', /VALID: the history is strict-serializable/],
   ['txn-rw-register', /VALID: nothing in the history contradicts that it is strict-serializable/],
   ['kafka', /VALID: no message was lost/],
 ];
 
-for (const [workload, claim] of sound) {
+for (const [workload, verdictPattern] of correctRuns) {
   const name = `correct nodes pass the checker under partitions: ${workload}`;
   deepUnless(workload === 'txn-list-append')(name, async () => {
     const flags = ['--time-limit', '2.5', '--rate', '300', '--seed', '4'];
     const models = workload === 'kafka' ? ['linearizable,contiguous-offsets'] : [];
-    const ended = await bench(
+    const ended = await runWorkload(
       workload,
       repositoryFile('bin/raft-node'),
       [
@@ -48,7 +48,7 @@ for (const [workload, claim] of sound) {
       ['--machine', workload],
     );
     assert.equal(ended.status, 0, ended.stdout);
-    assert.match(ended.stdout, claim);
+    assert.match(ended.stdout, verdictPattern);
     const results = JSON.parse(readFileSync(join(resultsOf(ended), 'results.json'), 'utf8'));
     assert.deepEqual(results.figures.anomalies, {});
   });
@@ -85,22 +85,22 @@ const broken: [what: string, workload: string, mode: string, anomaly: RegExp][] 
 describe('the harness detects seeded bugs in transaction and kafka nodes', {
   concurrency: 3,
 }, () => {
-  for (const [what, workload, manner, finds] of broken) {
-    const isUsual = ['txn-list-append half', 'kafka doubled'].includes(`${workload} ${manner}`);
+  for (const [what, workload, mode, anomaly] of broken) {
+    const isUsual = ['txn-list-append half', 'kafka doubled'].includes(`${workload} ${mode}`);
     deepUnless(isUsual)(`${workload}: the checker detects that ${what}`, async () => {
-      const latency = manner === 'local-reads' ? ['--latency', '20'] : [];
-      const ended = await bench(
+      const latency = mode === 'local-reads' ? ['--latency', '20'] : [];
+      const ended = await runWorkload(
         workload,
         nodeProgram(workload === 'kafka' ? 'broken-logs' : 'broken-transactions'),
         ['--time-limit', '2', '--rate', '400', '--seed', '4', ...latency],
-        workload === 'kafka' ? [manner] : [workload, manner],
-        found(finds),
+        workload === 'kafka' ? [mode] : [workload, mode],
+        detected(anomaly),
       );
       assert.equal(ended.status, 1, ended.stdout);
-      assert.match(ended.stdout, finds);
+      assert.match(ended.stdout, anomaly);
       const again = await run(raftwright, ['check', join(resultsOf(ended), 'history.jsonl')]);
       assert.equal(again.status, 1, 'the recorded history gets the same verdict');
-      assert.match(again.stdout, finds);
+      assert.match(again.stdout, anomaly);
     });
   }
 });
@@ -108,12 +108,12 @@ describe('the harness detects seeded bugs in transaction and kafka nodes', {
 deepTest('kafka: a snapshot that is restored without its last messages is detected', async () => {
   const flags = ['--time-limit', '4', '--rate', '300', '--seed', '4'];
   const faults = ['--nemesis', 'partition', '--nemesis-interval', '0.5'];
-  const ended = await bench(
+  const ended = await runWorkload(
     'kafka',
     nodeProgram('broken-logs'),
     [...flags, ...faults],
     ['short-restore'],
-    found(/inconsistent-offsets/),
+    detected(/inconsistent-offsets/),
   );
   assert.equal(ended.status, 1, ended.stdout);
   assert.match(ended.stdout, /inconsistent-offsets/);
@@ -121,20 +121,20 @@ deepTest('kafka: a snapshot that is restored without its last messages is detect
 
 deepTest('kafka: a committed offset may decrease unless linearizability is required', async () => {
   const flags = ['--time-limit', '2', '--rate', '400', '--seed', '4'];
-  const lax = await bench('kafka', nodeProgram('broken-logs'), flags, ['commit-back']);
+  const lax = await runWorkload('kafka', nodeProgram('broken-logs'), flags, ['commit-back']);
   assert.equal(lax.status, 0, lax.stdout);
   const strict = [...flags, '--consistency-models', 'linearizable'];
-  const finds = /committed-backwards/;
+  const anomaly = /committed-backwards/;
   const program = nodeProgram('broken-logs');
-  const ended = await bench('kafka', program, strict, ['commit-back'], found(finds));
+  const ended = await runWorkload('kafka', program, strict, ['commit-back'], detected(anomaly));
   assert.equal(ended.status, 1, ended.stdout);
-  assert.match(ended.stdout, finds);
+  assert.match(ended.stdout, anomaly);
 });
 
 deepTest(
   'transactions whose reads bypass the Raft log pass the weaker serializable model',
   async () => {
-    const ended = await bench(
+    const ended = await runWorkload(
       'txn-list-append',
       nodeProgram('broken-transactions'),
       [
@@ -155,7 +155,12 @@ deepTest(
 );
 
 test('an unknown consistency model is rejected with a list of the known ones', async () => {
-  const ended = await bench('txn-list-append', raftwright, ['--consistency-models', 'perfect'], []);
+  const ended = await runWorkload(
+    'txn-list-append',
+    raftwright,
+    ['--consistency-models', 'perfect'],
+    [],
+  );
   assert.equal(ended.status, 254);
   assert.match(
     ended.stderr,

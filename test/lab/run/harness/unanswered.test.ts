@@ -7,8 +7,8 @@ import {
   type RecentOutput,
 } from '../../../../src/lab/run/harness/unanswered.ts';
 
-const asked = { client: 'c0', type: 'init', msgId: 1 };
-const silence: RecentOutput = { stdout: [], unfinished: '', stderr: [] };
+const request = { client: 'c0', type: 'init', msgId: 1 };
+const noOutput: RecentOutput = { stdout: [], unfinished: '', stderr: [] };
 
 function line(dest: string, body: object): string {
   return JSON.stringify({ src: 'n1', dest, body });
@@ -32,7 +32,7 @@ test('the explanation of a missing reply describes what the node printed instead
     ],
     [{ stdout: [line('n2', { type: 'hello' })] }, /other messages\. The last one:\n {2}\{/],
   ];
-  for (const [words, said] of table) {
-    assert.match(describeUnanswered(asked, { ...silence, ...words }), said);
+  for (const [output, pattern] of table) {
+    assert.match(describeUnanswered(request, { ...noOutput, ...output }), pattern);
   }
 });

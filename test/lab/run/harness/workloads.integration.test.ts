@@ -9,7 +9,7 @@ import { readTrace } from '../../../../src/observe/trace/index.ts';
 import { repositoryFile, run } from '../../../support/process.ts';
 import { deepTest, deepUnless } from '../../../support/tiers.ts';
 import {
-  found,
+  detected,
   nodeProgram,
   type RunPredicate,
   raftwright,
@@ -42,8 +42,8 @@ describe('the raftwright node passes under stronger consistency models than the 
 }, () => {
   for (const workload of ['echo', 'unique-ids', 'g-set', 'broadcast', 'g-counter', 'pn-counter']) {
     deepUnless(usual.includes(workload))(`raft-node passes ${workload}`, async () => {
-      const isSum = !['echo', 'unique-ids'].includes(workload);
-      const models = isSum ? ['--consistency-models', 'linearizable'] : [];
+      const supportsLinearizable = !['echo', 'unique-ids'].includes(workload);
+      const models = supportsLinearizable ? ['--consistency-models', 'linearizable'] : [];
       const flags = [...base, '--time-limit', '2', ...partitions, '-w', workload, ...models];
       const machine = ['--machine', workload];
       const ended = await runHarnessUntil(repositoryFile('bin/raft-node'), flags, machine);
@@ -55,7 +55,7 @@ describe('the raftwright node passes under stronger consistency models than the 
 });
 
 /** Accepts a run once the nodes have converged. The `--quiet-time` needed for that depends on the host's speed. */
-const agrees: RunPredicate = ({ status, stdout }) =>
+const hasConverged: RunPredicate = ({ status, stdout }) =>
   status !== 2 && !/(Lost|Wrong sum): /.test(stdout);
 
 // The tests mostly wait, so they run concurrently.
@@ -64,12 +64,12 @@ describe('the harness accepts correct nodes', { concurrency: 3 }, () => {
     const name = `${workload}: ${[program, ...args].join(' ')} passes with ${flags.join(' ')}`;
     deepUnless(program === 'gossip-set' && args.length === 0)(name, async () => {
       const all = [...base, '-w', workload, ...flags];
-      const isHeardOf = program.startsWith('gossip') || args.includes('local');
+      const isEventuallyConsistent = program.startsWith('gossip') || args.includes('local');
       const ended = await runHarnessUntil(
         nodeProgram(program),
         all,
         args,
-        isHeardOf ? agrees : undefined,
+        isEventuallyConsistent ? hasConverged : undefined,
       );
       assert.equal(ended.status, 0, ended.stdout);
       assert.match(ended.stdout, /\nVALID: (?!the history)/);
@@ -88,7 +88,7 @@ describe('the harness accepts correct nodes', { concurrency: 3 }, () => {
   }
 });
 
-const wrong: [
+const brokenNodes: [
   workload: string,
   program: string,
   flags: string[],
@@ -153,14 +153,14 @@ const wrong: [
 ];
 
 describe('the harness detects seeded bugs', { concurrency: 3 }, () => {
-  for (const [workload, program, flags, args, why] of wrong) {
-    const isFirst = wrong.find(([other]) => other === workload)?.[3] === args;
+  for (const [workload, program, flags, args, pattern] of brokenNodes) {
+    const isFirst = brokenNodes.find(([other]) => other === workload)?.[3] === args;
     const name = `${workload}: the harness detects the bug in "${[program, ...args].join(' ')}" ${flags.join(' ')}`;
     deepUnless(isFirst && usual.includes(workload))(name, async () => {
       const all = [...base, '-w', workload, ...flags];
-      const ended = await runHarnessUntil(nodeProgram(program), all, args, found(why));
+      const ended = await runHarnessUntil(nodeProgram(program), all, args, detected(pattern));
       assert.equal(ended.status, 1, ended.stdout);
-      assert.match(ended.stdout, why);
+      assert.match(ended.stdout, pattern);
       assert.match(ended.stdout, /\nINVALID: see above/);
       const report = readFileSync(join(resultsOf(ended), 'report.html'), 'utf8');
       assert.match(report, /<span class="verdict invalid">invalid/);

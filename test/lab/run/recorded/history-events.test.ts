@@ -31,7 +31,7 @@ test('an unrecognized nemesis event is skipped and counted', () => {
 });
 
 const invoke = '{"process":0,"type":"invoke","f":"add","key":null,"value":1}';
-const wrong: readonly (readonly [lines: readonly string[], pattern: RegExp])[] = [
+const malformedHistories: readonly (readonly [lines: readonly string[], pattern: RegExp])[] = [
   [['nonsense'], /line 1: /],
   [[invoke, '7', invoke], /line 2: unexpected "7" between events/],
   [[invoke, '{"type":"invoke","f":"add"}'], /line 2: process is a number in some events/],
@@ -47,6 +47,6 @@ const wrong: readonly (readonly [lines: readonly string[], pattern: RegExp])[] =
 ];
 
 test('a malformed history is rejected with the line number and the problem', () => {
-  for (const [lines, fault] of wrong)
-    assert.throws(() => readHistoryEvents(lines.join('\n'), functions), fault);
+  for (const [lines, pattern] of malformedHistories)
+    assert.throws(() => readHistoryEvents(lines.join('\n'), functions), pattern);
 });

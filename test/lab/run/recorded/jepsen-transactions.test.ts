@@ -33,8 +33,8 @@ function verdictOn(
 }
 
 test("Jepsen micro-operations are converted to the harness's format, and faults are skipped", () => {
-  const [asked, ...others] = eventsOf(staleRead);
-  assert.deepEqual(asked, {
+  const [invocation, ...others] = eventsOf(staleRead);
+  assert.deepEqual(invocation, {
     time: 1,
     process: 0,
     type: 'invoke',
@@ -113,9 +113,9 @@ test('a transaction history with only completions is checked without real-time o
 });
 
 test('a transaction whose completion has different steps than its invocation is rejected', () => {
-  const text = (answer: string): string => `
+  const text = (completedSteps: string): string => `
     {:process 0, :type :invoke, :f :txn, :value [[:append 1 5] [:r 2 nil]]}
-    {:process 0, :type :ok, :f :txn, :value [${answer}]}`;
+    {:process 0, :type :ok, :f :txn, :value [${completedSteps}]}`;
   assert.equal(verdictOn(text('[:append 1 5] [:r 2 []]')).verdict, 'valid');
   for (const other of ['[:append 1 6] [:r 2 []]', '[:append 1 5] [:r 3 []]', '[:append 1 5]']) {
     assert.throws(

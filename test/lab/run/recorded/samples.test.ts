@@ -15,7 +15,7 @@ import { linKv } from '../../../../src/maelstrom/workloads/lin-kv.ts';
 import { Registry } from '../../../../src/observe/metrics/registry.ts';
 import { clusterAt } from '../../../../src/observe/pages/cluster/moment.ts';
 import { bucketEndMs } from '../../../../src/observe/samples/sample.ts';
-import { runHere } from '../../../cli/run-here.ts';
+import { runInProcess } from '../../../cli/run-here.ts';
 import {
   recordedDirectory,
   recordedRun,
@@ -66,9 +66,9 @@ test('the report names a truncated, empty or missing samples file, and shows the
   edit(run, 'n0', (text) => text.slice(0, -20));
   edit(run, 'n1', () => '');
   rmSync(join(run, 'node-metrics/n2.jsonl'));
-  const { said } = runHere(reportCommand, run);
+  const { output } = runInProcess(reportCommand, run);
   assert.match(
-    said,
+    output,
     /Skipped 1 line of node-metrics\/n0.jsonl.*\n.*n1.jsonl is empty\n.*of n2 are missing/,
   );
   assert.match(readFileSync(join(run, 'report.html'), 'utf8'), /Cluster state over time/);
@@ -76,11 +76,14 @@ test('the report names a truncated, empty or missing samples file, and shows the
 
 test('--openmetrics reports an error if the output path is a directory, or the run has no samples', (t) => {
   const run = copyOfRun(t);
-  assert.match(runHere(reportCommand, run, '--openmetrics', run).said, /^--openmetrics: EISDIR/);
+  assert.match(
+    runInProcess(reportCommand, run, '--openmetrics', run).output,
+    /^--openmetrics: EISDIR/,
+  );
   rmSync(join(run, 'node-metrics'), { recursive: true });
-  const { status, said } = runHere(reportCommand, run, '--openmetrics', join(run, 'out'));
+  const { status, output } = runInProcess(reportCommand, run, '--openmetrics', join(run, 'out'));
   assert.equal(status, 254);
-  assert.match(said, /node-metrics has no samples/);
+  assert.match(output, /node-metrics has no samples/);
 });
 
 test('the OpenMetrics export has the same metric types, labels and buckets as /metrics', () => {
@@ -101,10 +104,16 @@ integrationTest(
   async (t) => {
     const run = copyOfRun(t);
     const file = join(run, 'metrics.txt');
-    runHere(reportCommand, run, '--openmetrics', file);
+    runInProcess(reportCommand, run, '--openmetrics', file);
     const prometheus = await Prometheus.start((data) => {
-      const { isGood, said } = promtool('tsdb', 'create-blocks-from', 'openmetrics', file, data);
-      assert.ok(isGood, said);
+      const { isSuccess, output } = promtool(
+        'tsdb',
+        'create-blocks-from',
+        'openmetrics',
+        file,
+        data,
+      );
+      assert.ok(isSuccess, output);
     });
     t.after(() => prometheus.stop());
     const at = (ms: number, expression: string) =>
@@ -141,7 +150,7 @@ integrationTest(
   { skip: withoutChromium },
   async (t) => {
     const run = copyOfRun(t);
-    runHere(reportCommand, run);
+    runInProcess(reportCommand, run);
     const browser = Chromium.launch();
     t.after(() => browser.close());
     const url = pathToFileURL(join(run, 'report.html')).href;

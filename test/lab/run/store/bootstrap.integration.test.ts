@@ -21,9 +21,9 @@ for (const fault of ['wipe', 'rollback', 'clone', 'stranger'] as const) {
     mkdirSync(join(directory, 'data'));
     const names = ['n1', 'n2', 'n3'];
     const members = await StoreMembers.prepare({ names, bin: null, directory, clock });
-    const ledger = new ExpectedWrites(members, 'own');
+    const expectedWrites = new ExpectedWrites(members, 'own');
     const options = { clock, names, faults: [fault], nemesisIntervalSeconds: 1, seed: 2 };
-    const nemesis = new Nemesis({ ...options, print: () => {} }, members, ledger);
+    const nemesis = new Nemesis({ ...options, print: () => {} }, members, expectedWrites);
     t.after(async () => {
       nemesis.stop();
       await members.close();
@@ -36,8 +36,12 @@ for (const fault of ['wipe', 'rollback', 'clone', 'stranger'] as const) {
       nemesis.injected.map(({ kind }) => kind),
       [fault],
     );
-    const faults = [...(await ledger.check()), ...(await nemesis.check()), ...members.violations];
-    assert.deepEqual(faults, [], `see the logs in ${directory}`);
+    const violations = [
+      ...(await expectedWrites.check()),
+      ...(await nemesis.check()),
+      ...members.violations,
+    ];
+    assert.deepEqual(violations, [], `see the logs in ${directory}`);
     await members.close();
     rmSync(directory, { recursive: true });
   });

@@ -44,9 +44,9 @@ for (const corruptionKind of corruptionKinds) {
         const logStart = members.logs.endOf(name);
         await recover(corruptAndWait(context, { name, corruptionKind, isStopped: false, choose }));
         const { text, fromMs, toMs } = injected[at] ?? assert.fail(`${name} has no ${kind}`);
-        const claims = members.logs.linesOf(name, logStart).filter(reportsCorruption);
-        for (const claim of claims)
-          assert.ok(claim.includes(text.split(/,? /)[0] ?? ''), `${text}: ${claim}`);
+        const reports = members.logs.linesOf(name, logStart).filter(reportsCorruption);
+        for (const report of reports)
+          assert.ok(report.includes(text.split(/,? /)[0] ?? ''), `${text}: ${report}`);
         t.diagnostic(`${((toMs - fromMs) / 1000).toFixed(1)} s: ${text}`);
       }
     }));

@@ -6,21 +6,21 @@ import { checkClusterIds, checkKeys } from '../../../../src/lab/run/store/expect
 
 const mapOf = <Value>(values: { readonly [key: string]: Value }) => new Map(Object.entries(values));
 const acknowledged = mapOf({ 'kept/0': 2, 'kept/1': 3 });
-const judge = (keys: { readonly [key: string]: number }): string[] =>
+const check = (keys: { readonly [key: string]: number }): string[] =>
   checkKeys('n1', mapOf(keys), acknowledged, ['stranger/']);
 
 test('the final key check allows writes that were not acknowledged', () => {
-  assert.deepEqual(judge({ 'kept/0': 2, 'kept/1': 3, 'kept/2': 4 }), []);
+  assert.deepEqual(check({ 'kept/0': 2, 'kept/1': 3, 'kept/2': 4 }), []);
 });
 
 test('the final key check reports an acknowledged write that is missing or has another revision', () => {
-  assert.deepEqual(judge({ 'kept/1': 2 }), [
+  assert.deepEqual(check({ 'kept/1': 2 }), [
     'n1 has lost an acknowledged write: kept/0 of revision 2, and 1 more',
   ]);
 });
 
 test('the final key check reports a key from the foreign cluster', () => {
-  assert.deepEqual(judge({ 'kept/0': 2, 'kept/1': 3, 'stranger/7': 4 }), [
+  assert.deepEqual(check({ 'kept/0': 2, 'kept/1': 3, 'stranger/7': 4 }), [
     'n1 has a key of the other cluster: stranger/7',
   ]);
 });

@@ -23,15 +23,15 @@ test('MemberLocks does not list members as free while a fault waits for them', a
 test('the Permits semaphore serves waiters in FIFO order, and a cancelled waiter does not block the others', async () => {
   const permits = new Permits(1, realClock);
   const releaseFirst = await permits.acquire(never);
-  let looks = 0;
-  const impatient = permits.acquire(() => looks++ > 0);
+  let polls = 0;
+  const cancelled = permits.acquire(() => polls++ > 0);
   const order: string[] = [];
   const others = ['second', 'third'].map(async (name) => {
     const release = await permits.acquire(never);
     order.push(name);
     release?.();
   });
-  assert.equal(await impatient, null);
+  assert.equal(await cancelled, null);
   assert.equal(order.length, 0);
   releaseFirst?.();
   await Promise.all(others);

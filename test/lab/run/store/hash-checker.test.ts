@@ -31,17 +31,17 @@ test('the store test detects different hashes at one revision, even if a member 
     await once(server, 'listening');
     endpoints.push(`127.0.0.1:${(server.address() as AddressInfo).port}`);
   }
-  const agreement = new HashChecker({ names: ['n1', 'n2'], endpoints, clock: realClock });
-  t.after(() => agreement.close());
-  await agreement.violationDetected;
-  assert.match(agreement.violations.join(), /different keys at revision 6: n1 .* six, n2 .* other/);
+  const checker = new HashChecker({ names: ['n1', 'n2'], endpoints, clock: realClock });
+  t.after(() => checker.close());
+  await checker.violationDetected;
+  assert.match(checker.violations.join(), /different keys at revision 6: n1 .* six, n2 .* other/);
   // Once a divergence is detected, waits use the short timeout.
   const clock = {
     ...realClock,
     after: (_: number, action: () => void) => realClock.after(0, action),
   };
   assert.equal(
-    await resolvesInTime(clock, new Promise(() => {}), agreement.violationDetected),
+    await resolvesInTime(clock, new Promise(() => {}), checker.violationDetected),
     false,
   );
 });

@@ -35,9 +35,9 @@ test('the lease checker allows expiry only after the TTL, with all keys deleted 
 });
 
 test('the lease checker requires a renewal at the deadline to restore the full TTL', () => {
-  const renewed = (goneMs: number): string =>
+  const renewed = (deletedMs: number): string =>
     lease((times) => {
-      deleteKeys(times, goneMs);
+      deleteKeys(times, deletedMs);
       // The renewal response arrives after the deletion event.
       times.recordRenewal('a', 5, 6010);
     });
@@ -58,7 +58,7 @@ test('the lease checker detects a lease that is reported as expired too early', 
 
 test('the lease checker detects a lease far past its TTL, except after an outage or leader change', () => {
   /** Reports a lease with a 4 s TTL as still existing after each of the given intervals, in seconds. */
-  const judge = (pausesSeconds: readonly number[], terms = 1): string => {
+  const check = (pausesSeconds: readonly number[], terms = 1): string => {
     const ages = new LeaseAges();
     ages.recordLeaseList(1, [], 0);
     ages.recordRenewal(7n, 4);
@@ -69,21 +69,21 @@ test('the lease checker detects a lease far past its TTL, except after an outage
     }
     return ages.violations.join();
   };
-  assert.equal(judge(Array(14).fill(1)), '');
+  assert.equal(check(Array(14).fill(1)), '');
   assert.match(
-    judge(Array(15).fill(1)),
+    check(Array(15).fill(1)),
     /lease 7 with a TTL of 4 s still exists 15 s after its last renewal/,
   );
-  assert.equal(judge([1, 60, 1]), '');
-  assert.equal(judge(Array(15).fill(1), 10), '');
+  assert.equal(check([1, 60, 1]), '');
+  assert.equal(check(Array(15).fill(1), 10), '');
 });
 
 test('the lease checker verifies the reported keys and remaining TTL of a lease', () => {
-  const judge = (leftSeconds: number, keys: readonly string[]): string =>
+  const check = (leftSeconds: number, keys: readonly string[]): string =>
     lease((times) => times.checkTimeToLive('a', 5, { leftSeconds, keys }, 5000));
-  assert.equal(judge(5, ['a', 'a/second']), '');
-  assert.match(judge(15, ['a', 'a/second']), /was reported to have 15 s left, but its TTL is 5 s/);
-  assert.match(judge(5, ['a']), /was reported to have the keys a/);
+  assert.equal(check(5, ['a', 'a/second']), '');
+  assert.match(check(15, ['a', 'a/second']), /was reported to have 15 s left, but its TTL is 5 s/);
+  assert.match(check(5, ['a']), /was reported to have the keys a/);
 });
 
 test("the lease checker ignores a deletion caused by the key's previous lease", () => {

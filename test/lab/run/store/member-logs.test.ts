@@ -5,17 +5,17 @@ import { test } from 'node:test';
 import { checkMemberLog, logMarkers } from '../../../../src/lab/run/store/member-logs.ts';
 
 const line = (msg: string, fields: object): string => JSON.stringify({ msg, ...fields });
-const damaged = `${logMarkers.corrupted} lock`;
+const corruptionMarker = `${logMarkers.corrupted} lock`;
 const cause = 'data/n1/store.json is damaged: its checksum is wrong';
 
 test('the log checker allows corruption reports only while injected corruption exists', () => {
-  for (const claim of [
+  for (const report of [
     line('this member is damaged, and is not ready', { cause: 'the keys in data/n1 differ' }),
     line('the member has stopped', { reason: cause }),
     line('a damaged file is written again', { cause }),
   ]) {
-    assert.deepEqual(checkMemberLog('n1', [damaged, claim, logMarkers.repaired]), []);
-    assert.deepEqual(checkMemberLog('n1', [damaged, logMarkers.repaired, claim]), [
+    assert.deepEqual(checkMemberLog('n1', [corruptionMarker, report, logMarkers.repaired]), []);
+    assert.deepEqual(checkMemberLog('n1', [corruptionMarker, logMarkers.repaired, report]), [
       'n1 reported corruption that was not injected: see line 3 of n1.log',
     ]);
   }
@@ -23,7 +23,7 @@ test('the log checker allows corruption reports only while injected corruption e
 
 test('the log checker allows a late report that a corrupted file was repaired', () => {
   const repair = line('a damaged file is written again', { cause: 'data/n1/lock is damaged: cut' });
-  assert.deepEqual(checkMemberLog('n1', [damaged, logMarkers.repaired, repair]), []);
+  assert.deepEqual(checkMemberLog('n1', [corruptionMarker, logMarkers.repaired, repair]), []);
 });
 
 test('the log checker reports a write that hit ENOSPC, even if the member keeps running', () => {

@@ -81,12 +81,14 @@ test('a member keeps running on a full disk, exits on I/O errors, and recovers o
 });
 
 test('after a disk fault has ended, an exit is allowed only if the member logged an I/O error', () => {
-  const blames = (level: string, reason: string) =>
+  const isDiskExit = (level: string, reason: string) =>
     isFatalDiskError(JSON.stringify({ level, reason }));
-  assert.ok(blames('fatal', 'EIO: i/o error, fsync'));
-  assert.ok(!blames('fatal', 'EngineFault: data/state: ENOSPC: no space left on device, write'));
-  assert.ok(!blames('fatal', 'EngineFault: data/state: the received file failed verification'));
-  assert.ok(!blames('warn', 'EIO: i/o error, fsync'));
+  assert.ok(isDiskExit('fatal', 'EIO: i/o error, fsync'));
+  assert.ok(
+    !isDiskExit('fatal', 'EngineFault: data/state: ENOSPC: no space left on device, write'),
+  );
+  assert.ok(!isDiskExit('fatal', 'EngineFault: data/state: the received file failed verification'));
+  assert.ok(!isDiskExit('warn', 'EIO: i/o error, fsync'));
 });
 
 test("a lease's TTL is unaffected when the wall clock jumps back ten years", async (t) => {
@@ -120,9 +122,9 @@ test("a lease's TTL is unaffected when the wall clock jumps back ten years", asy
   assert.ok(Math.abs(Number(TTL) - 86_400) < 3600, TTL);
   members.allowExit('n1');
   members.signal('n1', 'SIGTERM');
-  const lastWords = (): string | undefined =>
+  const signalLine = (): string | undefined =>
     /.*received signal.*\n/.exec(readFileSync(join(directory, 'n1.log'), 'utf8'))?.[0];
-  while (lastWords() === undefined) await sleep(realClock, 10);
-  const loggedAt = new Date(JSON.parse(lastWords() ?? '').ts);
+  while (signalLine() === undefined) await sleep(realClock, 10);
+  const loggedAt = new Date(JSON.parse(signalLine() ?? '').ts);
   assert.ok(loggedAt.getFullYear() <= new Date().getFullYear() - 9, `${loggedAt}`);
 });

@@ -47,11 +47,11 @@ test('the store test reports members that never list their client URLs, and stop
     mode: 0o755,
   });
   // The timeout is counted in one-second timers. Speed them up while the member lists are polled.
-  const asking = t.mock.method(MaintenanceTest.prototype, 'areListed');
-  let hurried = 0;
+  const areListed = t.mock.method(MaintenanceTest.prototype, 'areListed');
+  let shortenedCount = 0;
   const after: Clock['after'] = (ms, action) => {
-    const isHurried = ms === 1000 && asking.mock.callCount() > 0 && hurried++ < 120;
-    return realClock.after(isHurried ? 1 : ms, action);
+    const isShortened = ms === 1000 && areListed.mock.callCount() > 0 && shortenedCount++ < 120;
+    return realClock.after(isShortened ? 1 : ms, action);
   };
   const { violations } = await runStoreTest({
     names: ['n1'],
@@ -71,9 +71,9 @@ test('the store test reports members that never list their client URLs, and stop
   assert.deepEqual(violations, [
     'a member does not list all members, although all faults have ended',
   ]);
-  const asked = asking.mock.callCount();
+  const callCount = areListed.mock.callCount();
   await sleep(realClock, 300);
-  assert.equal(asking.mock.callCount(), asked);
+  assert.equal(areListed.mock.callCount(), callCount);
 });
 
 test('store test timeouts exclude time during which the machine is suspended', async () => {
@@ -82,22 +82,22 @@ test('store test timeouts exclude time during which the machine is suspended', a
     timers.push(action);
     return () => {};
   };
-  let happen = (): void => {};
-  const something = new Promise<void>((resolve) => {
-    happen = resolve;
+  let resolvePromise = (): void => {};
+  const promise = new Promise<void>((resolve) => {
+    resolvePromise = resolve;
   });
-  const hasHappened = resolvesInTime({ ...realClock, after }, something);
+  const resolved = resolvesInTime({ ...realClock, after }, promise);
   // Simulate the host resuming from suspend, which makes all timers due at once.
   for (const fire of timers.splice(0)) fire();
-  setImmediate(happen);
-  assert.equal(await hasHappened, true);
+  setImmediate(resolvePromise);
+  assert.equal(await resolved, true);
 });
 
 test('an interrupted store test checks its partial history, and leaves no process or data behind', async (t) => {
   if (!existsSync('/proc/self/cmdline')) return t.skip('needs /proc');
   const directory = mkdtempSync(join(tmpdir(), 'raftwright-store-test-'));
   t.after(() => rmSync(directory, { recursive: true }));
-  const left = (): string[] =>
+  const remainingPids = (): string[] =>
     readdirSync('/proc').filter((name) => {
       try {
         return readFileSync(`/proc/${name}/cmdline`, 'latin1').includes(join(directory, 'store'));
@@ -121,11 +121,11 @@ test('an interrupted store test checks its partial history, and leaves no proces
       if (text.includes('pause: ')) resolve();
     });
   });
-  assert.ok(left().length > 0);
+  assert.ok(remainingPids().length > 0);
   // Signal the whole process group, as a terminal does.
   process.kill(-(child.pid ?? 0), 'SIGINT');
   assert.equal(await ended, 0, text);
   assert.match(text, /interrupted: checking the history so far\n.*\nVALID\n$/s);
-  assert.deepEqual(left(), []);
+  assert.deepEqual(remainingPids(), []);
   assert.equal(existsSync(join(directory, 'store', 'latest', 'data')), false);
 });

@@ -24,7 +24,7 @@ export function start(context: FaultContext): Promise<void> {
 /** Injects faults under a light load, and then checks that no write was lost and all files are intact. */
 export async function withFaults(
   seed: number,
-  cause: (context: FaultContext, recover: Recover) => Promise<void>,
+  injectFaults: (context: FaultContext, recover: Recover) => Promise<void>,
 ): Promise<void> {
   const directory = mkdtempSync(join(tmpdir(), 'raftwright-faults-'));
   mkdirSync(join(directory, 'data'));
@@ -45,7 +45,7 @@ export async function withFaults(
   try {
     members.enableSelfRepair();
     const writing = expectedWrites.run(time);
-    await cause(context, recover);
+    await injectFaults(context, recover);
     time.leftMs = 0;
     await writing;
     await recover(context.untilHealthy(names));

@@ -223,18 +223,18 @@ test('the diagram has a timeline for each Maelstrom service, but none for client
 });
 
 test('without network events, sends and receives are matched by content in FIFO order', () => {
-  const beat = { kind: 'heartbeatRequest', from: 'n1', to: 'n2', term: 1, round: 1 };
-  const other = { ...beat, round: 2 };
+  const heartbeat = { kind: 'heartbeatRequest', from: 'n1', to: 'n2', term: 1, round: 1 };
+  const other = { ...heartbeat, round: 2 };
   const input = (message: object) => ({ kind: 'receive', message });
   const model = modelOf([
-    drain(1, 'n1', [{ kind: 'send', message: beat }]),
-    drain(2, 'n1', [{ kind: 'send', message: beat }]),
+    drain(1, 'n1', [{ kind: 'send', message: heartbeat }]),
+    drain(2, 'n1', [{ kind: 'send', message: heartbeat }]),
     drain(3, 'n1', [{ kind: 'send', message: other }]),
     // Field order must not matter.
     step(4, 'n2', input({ round: 2, term: 1, to: 'n2', from: 'n1', kind: 'heartbeatRequest' })),
-    step(5, 'n2', input(beat)),
-    step(6, 'n2', input(beat)),
-    step(7, 'n2', input(beat)),
+    step(5, 'n2', input(heartbeat)),
+    step(6, 'n2', input(heartbeat)),
+    step(7, 'n2', input(heartbeat)),
   ]);
   assert.deepEqual(arrows(model), [
     'n1>n2 heartbeatRequest 1..5 received',
@@ -258,10 +258,10 @@ test('the diagram draws a message held for a disk write once the write is durabl
 });
 
 test("in a diagram of a single node's trace, each message has only a send time or only a receive time", () => {
-  const beat = { kind: 'heartbeatRequest', from: 'n1', to: 'n2', term: 1 };
+  const heartbeat = { kind: 'heartbeatRequest', from: 'n1', to: 'n2', term: 1 };
   const model = modelOf([
-    drain(1, 'n1', [{ kind: 'send', message: beat }]),
-    step(2, 'n1', { kind: 'receive', message: { ...beat, from: 'n3', to: 'n1' } }),
+    drain(1, 'n1', [{ kind: 'send', message: heartbeat }]),
+    step(2, 'n1', { kind: 'receive', message: { ...heartbeat, from: 'n3', to: 'n1' } }),
     step(9, 'n1', { kind: 'tick' }),
   ]);
   assert.deepEqual(arrows(model), [
@@ -543,8 +543,8 @@ test('the diagram lays out overlapping time intervals in separate rows, up to th
 });
 
 test('the URL fragment of the diagram round-trips time, operation and node, and ignores invalid values', () => {
-  const place = readFragment('#ms=12345.6&operation=17&node=n1');
-  assert.deepEqual(place, {
+  const fragment = readFragment('#ms=12345.6&operation=17&node=n1');
+  assert.deepEqual(fragment, {
     ms: 12345.6,
     operation: 17,
     message: null,
@@ -552,7 +552,7 @@ test('the URL fragment of the diagram round-trips time, operation and node, and 
     node: 'n1',
     span: null,
   });
-  assert.equal(writeFragment(place), '#ms=12345.6&operation=17&node=n1');
+  assert.equal(writeFragment(fragment), '#ms=12345.6&operation=17&node=n1');
   assert.deepEqual(readFragment('#ms=x&operation=-1&message=1.5&span=0').ms, null);
   assert.equal(readFragment('#operation=-1').operation, null);
 });

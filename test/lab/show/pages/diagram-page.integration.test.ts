@@ -128,14 +128,14 @@ test('when zoomed in, a message arrow shows a tooltip on hover and details on cl
         model.typeOf(message) === 'appendRequest' && model.fateOf(message) === 'received' &&
         Math.abs(model.messages.from[message] - model.messages.to[message]) === 1);
     })()`);
-    const place = await page.evaluate<{ x: number; y: number }>(middleOf(message));
-    await page.mouse('mouseMoved', place.x, place.y);
+    const point = await page.evaluate<{ x: number; y: number }>(middleOf(message));
+    await page.mouse('mouseMoved', point.x, point.y);
     const tip = await page.evaluate<string>('document.querySelector(".tip").textContent');
     assert.match(tip, /appendRequest {2}n\d → n\d/);
     assert.match(tip, /term 5, prev \d+\/t5, 1 entries, commit \d+/);
     assert.match(tip, /received after/);
-    await page.mouse('mousePressed', place.x, place.y, { button: 'left', clickCount: 1 });
-    await page.mouse('mouseReleased', place.x, place.y, { button: 'left', clickCount: 1 });
+    await page.mouse('mousePressed', point.x, point.y, { button: 'left', clickCount: 1 });
+    await page.mouse('mouseReleased', point.x, point.y, { button: 'left', clickCount: 1 });
     assert.equal(await page.evaluate(`${scene}.selection.message`), message);
     const detail = await page.evaluate<string>('document.querySelector("#detail").innerText');
     assert.match(detail, /answered by/);
@@ -156,8 +156,10 @@ test('a URL fragment selects an operation and centres the diagram on it', { skip
         selection.operation.invokedMs > view.fromMs && selection.operation.invokedMs < view.toMs;
     })()`);
     assert.ok(centred);
-    const said = await page.evaluate<string>('document.querySelector("#detail h2").textContent');
-    assert.match(said, /operation 2000: write/);
+    const detailText = await page.evaluate<string>(
+      'document.querySelector("#detail h2").textContent',
+    );
+    assert.match(detailText, /operation 2000: write/);
     // A new fragment takes effect even if the page is about to write its own.
     await page.evaluate(`(() => {
       location.hash = '#ms=5000&node=n2';
@@ -191,8 +193,8 @@ deepTest(
       await page.click('#lost');
       await page.evaluate(`(() => { const term = document.querySelector('#term');
       term.value = '3'; term.dispatchEvent(new Event('change')); })()`);
-      const ofTerm = await page.evaluate<number>(shown);
-      assert.ok(ofTerm > 0 && ofTerm < all / 10);
+      const termCount = await page.evaluate<number>(shown);
+      assert.ok(termCount > 0 && termCount < all / 10);
       await page.evaluate(`(() => { const term = document.querySelector('#term');
       term.value = ''; term.dispatchEvent(new Event('change')); })()`);
       await page.evaluate(`(() => { const input = document.querySelector('#search');
@@ -385,16 +387,23 @@ deepTest(
       '',
       desktop,
       async (page) => {
-        const said = () => page.evaluate<string>('document.querySelector("#detail").innerText');
+        const detailText = () =>
+          page.evaluate<string>('document.querySelector("#detail").innerText');
         await page.evaluate('document.querySelector("#jump").value = "election"');
         await page.click('#first');
-        assert.match(await said(), /n\d: pre-candidate, term 0; .*its election timeout expired/s);
+        assert.match(
+          await detailText(),
+          /n\d: pre-candidate, term 0; .*its election timeout expired/s,
+        );
         await page.click('#next');
-        assert.match(await said(), /n\d: (pre-)?candidate, term [01]/);
+        assert.match(await detailText(), /n\d: (pre-)?candidate, term [01]/);
         await page.evaluate(`document.querySelector('#go-kind').value = 'index';
       document.querySelector('#go-value').value = '20'`);
         await page.click('#go button');
-        assert.match(await said(), /log entry 20.*n1.*appended.*durable.*committed.*applied/s);
+        assert.match(
+          await detailText(),
+          /log entry 20.*n1.*appended.*durable.*committed.*applied/s,
+        );
         assert.match(await page.evaluate('location.hash'), /index=20/);
       },
       simulatedRun(),

@@ -18,7 +18,7 @@ export const generatedHeader: TraceHeader = {
 };
 
 /** The number of message rounds in each term, after which another node becomes the leader. */
-const roundsOfTerm = 400;
+const roundsPerTerm = 400;
 
 /**
  * In each 5 ms round, the leader sends an append or a heartbeat to every follower, and gets the responses. One request
@@ -27,18 +27,18 @@ const roundsOfTerm = 400;
 export function* generatedEvents(messages: number): Generator<TraceEvent, void, undefined> {
   const random = createRandom(7);
   const { nodes } = generatedHeader;
-  const later: TraceEvent[] = [];
+  const pending: TraceEvent[] = [];
   let id = 0;
   let lastIndex = 0;
   let operation = 0;
   for (const node of nodes) yield { timeMs: 0, kind: 'start', node, state: state(), core: null };
   for (let round = 0; id < messages; round++) {
     const timeMs = round * 5;
-    const term = Math.floor(round / roundsOfTerm) + 1;
+    const term = Math.floor(round / roundsPerTerm) + 1;
     const leader = nodes[term % nodes.length] ?? 'n1';
     const others = nodes.filter((node) => node !== leader);
-    yield* due(later, timeMs);
-    const isElection = round % roundsOfTerm === 0;
+    yield* due(pending, timeMs);
+    const isElection = round % roundsPerTerm === 0;
     if (isElection) yield* faults(timeMs, term, leader);
     if (isElection) yield* roles(timeMs, term, leader, nodes);
     const isAppend = !isElection && round % 2 === 0;
@@ -50,25 +50,33 @@ export function* generatedEvents(messages: number): Generator<TraceEvent, void, 
         ? append(term, lastIndex, round)
         : { type: 'heartbeatRequest', term, commitIndex: lastIndex, round, electionTicks: 20 };
     for (const to of others) {
-      yield* carry(later, id, timeMs, leader, to, body, nextFraction(random));
-      const answer = { ...answerTo(body.type), term, round };
+      yield* transmit(pending, id, timeMs, leader, to, body, nextFraction(random));
+      const response = { ...responseTo(body.type), term, round };
       const sentMs = timeMs + 2.5;
-      later.push({ timeMs: sentMs, kind: 'send', id: id + 1, from: to, to: leader, body: answer });
-      later.push({ timeMs: sentMs + 0.5 + nextFraction(random), kind: 'receive', id: id + 1 });
+      pending.push({
+        timeMs: sentMs,
+        kind: 'send',
+        id: id + 1,
+        from: to,
+        to: leader,
+        body: response,
+      });
+      pending.push({ timeMs: sentMs + 0.5 + nextFraction(random), kind: 'receive', id: id + 1 });
       id += 2;
     }
-    if (isAppend) later.push(completion(timeMs + 4.5, operation++));
+    if (isAppend) pending.push(completion(timeMs + 4.5, operation++));
   }
-  yield* due(later, Number.POSITIVE_INFINITY);
+  yield* due(pending, Number.POSITIVE_INFINITY);
 }
 
-function* due(later: TraceEvent[], untilMs: number): Generator<TraceEvent> {
-  later.sort((a, b) => a.timeMs - b.timeMs);
-  while (later[0] !== undefined && later[0].timeMs < untilMs) yield later.shift() as TraceEvent;
+function* due(pending: TraceEvent[], untilMs: number): Generator<TraceEvent> {
+  pending.sort((a, b) => a.timeMs - b.timeMs);
+  while (pending[0] !== undefined && pending[0].timeMs < untilMs)
+    yield pending.shift() as TraceEvent;
 }
 
-function* carry(
-  later: TraceEvent[],
+function* transmit(
+  pending: TraceEvent[],
   id: number,
   timeMs: number,
   from: string,
@@ -78,7 +86,7 @@ function* carry(
 ): Generator<TraceEvent> {
   yield { timeMs, kind: 'send', id, from, to, body };
   const arrival = { timeMs: timeMs + 0.5 + fraction, id };
-  later.push(fraction < 0.01 ? { ...arrival, kind: 'lose' } : { ...arrival, kind: 'receive' });
+  pending.push(fraction < 0.01 ? { ...arrival, kind: 'lose' } : { ...arrival, kind: 'receive' });
 }
 
 function* faults(timeMs: number, term: number, leader: string): Generator<TraceEvent> {
@@ -108,7 +116,7 @@ function append(term: number, index: number, round: number) {
   return { type: 'appendRequest', term, prevIndex, prevTerm, entries, commitIndex, round };
 }
 
-function answerTo(type: string) {
+function responseTo(type: string) {
   switch (type) {
     case 'voteRequest':
       return { type: 'voteResponse', granted: true };

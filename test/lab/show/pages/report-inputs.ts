@@ -3,7 +3,7 @@
 import type { ReportInput, ReportOperation } from '../../../../src/lab/show/pages/report/input.ts';
 import { seeded } from '../../check/checker/random.ts';
 
-const noFigures = {
+const emptyStatistics = {
   all: { invoked: 0, ok: 0, fail: 0, info: 0, latencyMs: null },
   byFunction: {},
   availability: 0,
@@ -25,7 +25,7 @@ export function reportOf(parts: Partial<ReportInput>): ReportInput {
     diagram: null,
     nodes: [],
     durationMs: 1000,
-    statistics: noFigures,
+    statistics: emptyStatistics,
     bound: null,
     checkerStatistics: [],
     answersAlone: false,
@@ -43,8 +43,8 @@ export function reportOf(parts: Partial<ReportInput>): ReportInput {
 export function manyOperations(count: number, durationMs: number): ReportOperation[] {
   const random = seeded(count);
   return Array.from({ length: count }, (_, id): ReportOperation => {
-    const luck = random();
-    const type = luck < 0.7 ? 'ok' : luck < 0.98 ? 'fail' : 'info';
+    const roll = random();
+    const type = roll < 0.7 ? 'ok' : roll < 0.98 ? 'fail' : 'info';
     const f = (['read', 'write', 'cas'] as const)[Math.floor(3 * random())] ?? 'read';
     return {
       id,
@@ -55,7 +55,7 @@ export function manyOperations(count: number, durationMs: number): ReportOperati
       value: String(Math.floor(5 * random())),
       type,
       isAnswered: type !== 'info',
-      attainability: luck > 0.99 ? 'attainable' : 'uncertain',
+      attainability: roll > 0.99 ? 'attainable' : 'uncertain',
       error: type === 'ok' ? null : type === 'fail' ? '22 the value is 3' : 'net-timeout',
       startMs: (durationMs * id) / count,
       durationMs: type === 'info' ? 1000 : 0.5 + 40 * random() ** 6 + 200 * random() ** 40,

@@ -53,7 +53,7 @@ function operation(parts: Partial<ReportOperation>): ReportOperation {
   };
 }
 
-const figures: ReportInput['statistics'] = {
+const sampleStatistics: ReportInput['statistics'] = {
   all: {
     invoked: 12_345,
     ok: 9000,
@@ -73,7 +73,7 @@ const figures: ReportInput['statistics'] = {
 test('the report shows the statistics of a run, with percentages rounded down', () => {
   const html = renderReport(
     reportOf({
-      statistics: figures,
+      statistics: sampleStatistics,
       bound: {
         attainable: 10_000,
         attained: 9999,
@@ -86,7 +86,7 @@ test('the report shows the statistics of a run, with percentages rounded down', 
     }),
   );
   const text = textOf(html);
-  for (const figure of [
+  for (const expected of [
     '99.9 % of the servable requests were served',
     '72.9 % of 12\u202f345 operations served',
     '5.25 ms median latency; p99 250 ms',
@@ -100,7 +100,7 @@ test('the report shows the statistics of a run, with percentages rounded down', 
     '5 may or may not have been servable; 4 of these were served.',
     'n3 1.50 2.50 17',
   ]) {
-    assert.ok(text.includes(figure), `${figure}\n${text.slice(0, 1500)}`);
+    assert.ok(text.includes(expected), `${expected}\n${text.slice(0, 1500)}`);
   }
 });
 
@@ -116,7 +116,7 @@ test('the report counts a cas mismatch as a negative reply, not as a failure', (
     reportOf({
       operations,
       statistics: {
-        ...figures,
+        ...sampleStatistics,
         all: { ...row, invoked: 8, ok: 3, fail: 5 },
         byFunction: {
           read: { ...row, invoked: 3, ok: 3, fail: 0 },
@@ -155,7 +155,10 @@ test('the report does not mention lost messages or unservable requests if there 
     unattainable: none,
     uncertain: none,
   };
-  const quiet = { ...figures, messages: { servers: 16, lost: 0, serverMessagesPerOperation: 2 } };
+  const quiet = {
+    ...sampleStatistics,
+    messages: { servers: 16, lost: 0, serverMessagesPerOperation: 2 },
+  };
   const text = textOf(renderReport(reportOf({ statistics: quiet, bound })));
   assert.match(text, /Messages between servers: 16\./);
   assert.match(text, /8 of the 8 servable requests were served\. .* the faults\. Whole run/);
@@ -299,8 +302,8 @@ test('the report lists faults with a legend, and leaders with their terms', () =
   for (const kind of ['partition', 'kill', 'pause', 'other-fault']) {
     assert.equal(html.match(new RegExp(`class="swatch ${kind}"`, 'g'))?.length, 2, kind);
   }
-  const calm = renderReport(reportOf({ operations: [operation({})] }));
-  assert.doesNotMatch(calm, /<h2>Faults|<i class="swatch|<h2>Missed|<h2>Leaders/);
+  const withoutFaults = renderReport(reportOf({ operations: [operation({})] }));
+  assert.doesNotMatch(withoutFaults, /<h2>Faults|<i class="swatch|<h2>Missed|<h2>Leaders/);
 });
 
 test('the report explains why roles are unknown', () => {
@@ -326,7 +329,7 @@ async function open(url: string, width = 1280, scheme: 'light' | 'dark' = 'light
 }
 
 /** Scrolls a plot into view, and returns the window coordinates at a fraction of its time axis. */
-async function placeOf(page: Page, plot: string, share: number): Promise<{ x: number; y: number }> {
+async function pointOf(page: Page, plot: string, share: number): Promise<{ x: number; y: number }> {
   return await page.evaluate(`(() => {
     const canvas = document.querySelector('[data-plot=${plot}]');
     canvas.scrollIntoView({ block: 'center' });
@@ -338,8 +341,8 @@ async function placeOf(page: Page, plot: string, share: number): Promise<{ x: nu
 const tip = 'document.querySelector(".tip").textContent';
 
 /** Moves the pointer down a plot until the tooltip matches `pattern`. */
-async function seek(page: Page, plot: string, share: number, pattern: RegExp) {
-  const { x } = await placeOf(page, plot, share);
+async function hoverUntil(page: Page, plot: string, share: number, pattern: RegExp) {
+  const { x } = await pointOf(page, plot, share);
   const { top, bottom } = await page.evaluate<{ top: number; bottom: number }>(
     `(({ top, bottom }) => ({ top, bottom }))(document.querySelector('[data-plot=${plot}]').getBoundingClientRect())`,
   );
@@ -352,14 +355,14 @@ async function seek(page: Page, plot: string, share: number, pattern: RegExp) {
 }
 
 /** A small report: a two-second run with three operations and one partition. */
-const few = reportOf({
+const smallReport = reportOf({
   title: 'a few',
   diagram: 'diagram.html',
   links: [{ label: 'space-time diagram', href: 'diagram.html' }],
   durationMs: 2000,
   nodes: ['n0', 'n1'],
   lanes: someLanes(['n0', 'n1'], 2000),
-  statistics: figures,
+  statistics: sampleStatistics,
   faults: [{ kind: 'partition', fromMs: 500, toMs: 1500, text: 'n0 | n1' }],
   sends: { timesMs: [10, 20, 1000], byType: [['vote', 3]] },
   operations: [
@@ -372,17 +375,17 @@ const few = reportOf({
 test('hovering over a report plot shows a tooltip and a crosshair', {
   skip: withoutChromium,
 }, async () => {
-  const page = await open(write('few.html', few));
+  const page = await open(write('few.html', smallReport));
   assert.match(await page.evaluate('document.body.textContent'), /a few linearizable/);
-  const { said } = await seek(page, 'latency', 0.5, /write key 0/);
+  const { said } = await hoverUntil(page, 'latency', 0.5, /write key 0/);
   assert.equal(said, 'write key 0: 3\nok after 40.00 ms\nprocess 7 via n1 at 1.000 s');
   assert.equal(await page.evaluate('document.querySelector(".crosshair").hidden'), false);
-  await seek(page, 'latency', 0.95, /11 no leader/);
-  await seek(page, 'lanes', 0.4, /^n1: leader in term 2/);
-  await seek(page, 'lanes', 0.4, /partition: n0 \| n1/);
-  await seek(page, 'rate', 0.5, /ok: /);
-  await seek(page, 'availability', 0.5, /served: 100 %/);
-  await seek(page, 'messages', 0.5, /1 messages, 1 operations/);
+  await hoverUntil(page, 'latency', 0.95, /11 no leader/);
+  await hoverUntil(page, 'lanes', 0.4, /^n1: leader in term 2/);
+  await hoverUntil(page, 'lanes', 0.4, /partition: n0 \| n1/);
+  await hoverUntil(page, 'rate', 0.5, /ok: /);
+  await hoverUntil(page, 'availability', 0.5, /served: 100 %/);
+  await hoverUntil(page, 'messages', 0.5, /1 messages, 1 operations/);
   assert.deepEqual(page.errors, []);
   await page.close();
 });
@@ -393,18 +396,18 @@ deepTest(
     skip: withoutChromium,
   },
   async () => {
-    const page = await open(write('few.html', few));
+    const page = await open(write('few.html', smallReport));
     const range = 'document.querySelector("#range").textContent';
     assert.equal(await page.evaluate(range), '0 – 2 s');
-    const { x, y } = await placeOf(page, 'rate', 0.25);
-    const { x: toX } = await placeOf(page, 'rate', 0.75);
+    const { x, y } = await pointOf(page, 'rate', 0.25);
+    const { x: toX } = await pointOf(page, 'rate', 0.75);
     await page.mouse('mousePressed', x, y, { button: 'left', clickCount: 1 });
     await page.mouse('mouseMoved', toX, y, { button: 'left' });
     assert.equal(await page.evaluate('document.querySelector(".selection").hidden'), false);
     await page.mouse('mouseReleased', toX, y, { button: 'left', clickCount: 1 });
     await page.until(`${range} === '0.500 – 1.500 s'`);
     // The operation at the centre is still there after zooming.
-    await seek(page, 'latency', 0.5, /write key 0/);
+    await hoverUntil(page, 'latency', 0.5, /write key 0/);
     for (const clickCount of [1, 2]) {
       await page.mouse('mousePressed', x, y, { button: 'left', clickCount });
       await page.mouse('mouseReleased', x, y, { button: 'left', clickCount });
@@ -433,8 +436,8 @@ test('clicking a dot in the latency plot opens its operation in the diagram', {
   skip: withoutChromium,
 }, async () => {
   writeFileSync(join(directory, 'diagram.html'), '<!doctype html><title>diagram</title>');
-  const page = await open(write('few.html', few));
-  const { x, y } = await seek(page, 'latency', 0.5, /write key 0/);
+  const page = await open(write('few.html', smallReport));
+  const { x, y } = await hoverUntil(page, 'latency', 0.5, /write key 0/);
   await page.mouse('mousePressed', x, y, { button: 'left', clickCount: 1 });
   await page.mouse('mouseReleased', x, y, { button: 'left', clickCount: 1 });
   await page.until('location.href.endsWith("/diagram.html#ms=1000.0&operation=42")');
@@ -452,7 +455,7 @@ deepTest(
     assert.equal(await page.evaluate(count), 100_000);
     // The page must not create a DOM element per operation.
     assert.ok((await page.evaluate<number>('document.querySelectorAll("*").length')) < 3000);
-    await seek(page, 'latency', 0.5, /process \d+ via n\d at \d+\.\d+ s/);
+    await hoverUntil(page, 'latency', 0.5, /process \d+ via n\d at \d+\.\d+ s/);
     const ink = await page.evaluate<number>(`(() => {
     const canvas = document.querySelector('[data-plot=latency]');
     const { data } = canvas.getContext('2d').getImageData(0, 0, canvas.width, canvas.height);
@@ -571,7 +574,7 @@ test('without JavaScript, the report shows the verdict, statistics, tables and a
   const page = await open('about:blank');
   await page.send('Emulation.setScriptExecutionDisabled', { value: true });
   const loaded = page.waitForEvent('Page.loadEventFired');
-  await page.send('Page.navigate', { url: write('few.html', few) });
+  await page.send('Page.navigate', { url: write('few.html', smallReport) });
   await loaded;
   const { root } = (await page.send('DOM.getDocument', { depth: 0 })) as {
     root: { nodeId: number };

@@ -9,10 +9,10 @@ import type { TraceEvent } from '../../../../src/observe/trace/format.ts';
 
 const nodes = ['n0', 'n1', 'n2'];
 
-function readingOf(events: readonly TraceEvent[], durationMs = 100) {
-  const reading = new TraceSummarizer(nodes);
-  for (const event of events) reading.record(event);
-  return reading.finish(durationMs);
+function summarize(events: readonly TraceEvent[], durationMs = 100) {
+  const summarizer = new TraceSummarizer(nodes);
+  for (const event of events) summarizer.record(event);
+  return summarizer.finish(durationMs);
 }
 
 function role(timeMs: number, node: string, name: string, term: number): TraceEvent {
@@ -21,7 +21,7 @@ function role(timeMs: number, node: string, name: string, term: number): TraceEv
 }
 
 test('a report shows a role until the next role, a crash or the end of the run, but not before time 0', () => {
-  const { roles } = readingOf([
+  const { roles } = summarize([
     role(-5, 'n0', 'follower', 1),
     role(10, 'n0', 'preCandidate', 1),
     role(12, 'n0', 'leader', 2),
@@ -30,22 +30,22 @@ test('a report shows a role until the next role, a crash or the end of the run, 
     { timeMs: 30, kind: 'crash', node: 'n0' },
     role(50, 'n0', 'follower', 2),
   ]);
-  const told = (node: string) =>
+  const spansOf = (node: string) =>
     roles.get(node)?.map(({ fromMs, toMs, role: name, term }) => [fromMs, toMs, name, term]);
-  assert.deepEqual(told('n0'), [
+  assert.deepEqual(spansOf('n0'), [
     [0, 10, 'follower', 1],
     [10, 12, 'pre-candidate', 1],
     [12, 30, 'leader', 2],
     [50, 100, 'follower', 2],
   ]);
-  assert.deepEqual(told('n1'), [[20, 100, 'follower', 2]]);
-  assert.equal(told('n2'), undefined);
+  assert.deepEqual(spansOf('n1'), [[20, 100, 'follower', 2]]);
+  assert.equal(spansOf('n2'), undefined);
 });
 
 test('a report ends a partition at the next one, kills and pauses per node, and instant faults at once', () => {
   const fault = (timeMs: number, name: string, phase: 'begin' | 'end' | 'moment', of: string[]) =>
     ({ timeMs, kind: 'fault', fault: name, phase, nodes: of, text: of.join(' ') }) as const;
-  const { faults, conditions } = readingOf([
+  const { faults, conditions } = summarize([
     fault(10, 'partition', 'begin', ['n0']),
     fault(20, 'kill', 'begin', ['n1']),
     fault(25, 'kill', 'begin', ['n2']),
@@ -71,15 +71,15 @@ test('a report ends a partition at the next one, kills and pauses per node, and 
       ['broken rule', 80, 80, 'a rule (n1)'],
     ],
   );
-  const told = (node: string) =>
+  const spansOf = (node: string) =>
     conditions.get(node)?.map(({ condition, fromMs, toMs }) => [condition, fromMs, toMs]);
-  assert.deepEqual(told('n0'), [
+  assert.deepEqual(spansOf('n0'), [
     ['cut-off', 10, 30],
     ['paused', 60, 75],
     ['down', 75, 78],
   ]);
-  assert.deepEqual(told('n1'), [['down', 20, 40]]);
-  assert.deepEqual(told('n2'), [
+  assert.deepEqual(spansOf('n1'), [['down', 20, 40]]);
+  assert.deepEqual(spansOf('n2'), [
     ['cut-off', 30, 70],
     ['down', 25, 100],
   ]);
@@ -108,7 +108,7 @@ test('the report marks a node as cut off only if a partition separates it from e
   assert.deepEqual(cutOff([['n0', 'n1'], ['n2', 'n3'], ['n4']]), five);
 
   const isolated = ['n2'];
-  const { conditions } = readingOf([
+  const { conditions } = summarize([
     {
       timeMs: 10,
       kind: 'fault',
@@ -131,7 +131,7 @@ test('the report counts server messages by type, and ignores client messages and
     to: 'n1',
     body: { type },
   });
-  const { sends, lost } = readingOf([
+  const { sends, lost } = summarize([
     send(1, 'n0', 'vote'),
     send(2, 'c7', 'read'),
     send(3, 'n2', 'vote'),
@@ -164,14 +164,14 @@ test('conditionsIn derives from a history when each node was down, starting, pau
   history.fault(50, { f: 'stop-partition' });
   history.fault(60, { f: 'pause', target: 'one', nodes: ['n2'] });
   const conditions = conditionsIn(history.events, nodes, 100);
-  const told = (node: string) =>
+  const spansOf = (node: string) =>
     conditions
       .get(node)
       ?.map(({ condition, fromMs, toMs, text }) => [condition, fromMs, toMs, text]);
-  assert.deepEqual(told('n0'), [['cut-off', 10, 50, 'cut off: receives from no node']]);
-  assert.deepEqual(told('n1'), [
+  assert.deepEqual(spansOf('n0'), [['cut-off', 10, 50, 'cut off: receives from no node']]);
+  assert.deepEqual(spansOf('n1'), [
     ['down', 20, 30, 'killed, and not restarted yet'],
     ['starting', 30, 45, 'restarted, has not answered init yet'],
   ]);
-  assert.deepEqual(told('n2'), [['paused', 60, 100, 'paused']]);
+  assert.deepEqual(spansOf('n2'), [['paused', 60, 100, 'paused']]);
 });

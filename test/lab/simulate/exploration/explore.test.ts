@@ -37,11 +37,14 @@ test('symmetry reduction keeps exactly one state of each equivalence class', () 
     'three names have five permutations besides the identity',
   );
   const all = allStates(space);
-  const kinds = new Set([...all.values()].map((row) => space.representative(row).join()));
+  const classes = new Set([...all.values()].map((row) => space.representative(row).join()));
   const { verdict, stats } = explore(smallWorld(), { maxStates: 1_000_000 });
   assert.equal(verdict.kind, 'complete');
-  assert.equal(stats.states, kinds.size);
-  assert.ok(all.size > 4 * kinds.size, `${all.size} states in ${kinds.size} equivalence classes`);
+  assert.equal(stats.states, classes.size);
+  assert.ok(
+    all.size > 4 * classes.size,
+    `${all.size} states in ${classes.size} equivalence classes`,
+  );
 });
 
 test('symmetry reduction does not swap nodes that the model treats differently', () => {

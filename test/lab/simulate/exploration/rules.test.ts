@@ -22,10 +22,14 @@ const [a, b, c] = ['a', 'b', 'c'].map(asNodeId);
 const firstMembership = membershipOf(['a', 'b', 'c']);
 
 /** A node whose in-memory state is fully persisted. */
-function node(id: string, terms: readonly number[], more: Partial<NodeSummary> = {}): NodeSummary {
+function node(
+  id: string,
+  terms: readonly number[],
+  overrides: Partial<NodeSummary> = {},
+): NodeSummary {
   const keys = terms.map((term): EntryKey => [term, 0]);
   const log = { base: 0, keys, codes: keys.map((key) => JSON.stringify(key)) };
-  const term = more.term ?? Math.max(0, ...terms);
+  const term = overrides.term ?? Math.max(0, ...terms);
   return {
     id: asNodeId(id),
     role: 'follower',
@@ -43,18 +47,25 @@ function node(id: string, terms: readonly number[], more: Partial<NodeSummary> =
     isTransferring: false,
     isTakingSnapshot: false,
     number: 0,
-    ...more,
+    ...overrides,
   };
 }
 
-function change(nodes: readonly NodeSummary[], more: Partial<Change> = {}): Change {
+function change(nodes: readonly NodeSummary[], overrides: Partial<Change> = {}): Change {
   const [changed] = nodes;
   assert.ok(changed !== undefined);
-  const quiet = { events: [], readRequest: null, hasCrashed: false };
-  return { nodes, changed, before: changed, initialMembership: firstMembership, ...quiet, ...more };
+  const defaults = { events: [], readRequest: null, hasCrashed: false };
+  return {
+    nodes,
+    changed,
+    before: changed,
+    initialMembership: firstMembership,
+    ...defaults,
+    ...overrides,
+  };
 }
 
-function breaks(rule: string, history: Partial<History>, broken: Change): void {
+function assertViolation(rule: string, history: Partial<History>, broken: Change): void {
   assert.throws(
     () => advanceHistory({ ...emptyHistory, ...history }, broken),
     (error) => error instanceof ViolationError && error.rule === rule,
@@ -67,13 +78,13 @@ const committedEntry = { entry: [1, 0] as const, inTerm: 1 };
 test('the model checker reports two leaders in one term as an election safety violation', () => {
   const leader = node('a', [1], { role: 'leader', diskVote: a ?? null });
   const history = { leaders: [{ term: 1, leader: asNodeId('b') }] };
-  breaks('election safety', history, change([leader, node('b', [1])]));
+  assertViolation('election safety', history, change([leader, node('b', [1])]));
 });
 
 test('the model checker rejects a leader without the votes of a majority', () => {
   const leader = node('a', [1], { role: 'leader', diskVote: a ?? null });
   const voter = node('b', [], { term: 1, diskVote: a ?? null });
-  breaks(
+  assertViolation(
     'a leader has the votes of a majority',
     {},
     change([leader, node('b', []), node('c', [])]),
@@ -85,19 +96,19 @@ test('the model checker rejects a leader without the votes of a majority', () =>
 });
 
 test('the model checker rejects logs that have the same term at an index but differ before it', () => {
-  breaks('log matching', {}, change([node('a', [1, 2, 3]), node('b', [1, 1, 3])]));
+  assertViolation('log matching', {}, change([node('a', [1, 2, 3]), node('b', [1, 1, 3])]));
 });
 
 test('the model checker rejects a committed entry that is not on the disks of a majority', () => {
   const leader = node('a', [1], { commitIndex: 1 });
-  breaks('committed entries are durable on a quorum', {}, change([leader, node('b', [])]));
+  assertViolation('committed entries are durable on a quorum', {}, change([leader, node('b', [])]));
   const { committed } = advanceHistory(emptyHistory, change([leader, node('b', [1])]));
   assert.deepEqual(committed, [committedEntry]);
 });
 
 test('the model checker rejects two different committed entries at one index', () => {
   const other = node('a', [2], { commitIndex: 1 });
-  breaks('state-machine safety', { committed: [committedEntry] }, change([other]));
+  assertViolation('state-machine safety', { committed: [committedEntry] }, change([other]));
 });
 
 test('a leader of a later term that lacks a committed entry breaks leader completeness', () => {
@@ -106,12 +117,12 @@ test('a leader of a later term that lacks a committed entry breaks leader comple
     committed: [committedEntry],
     leaders: [{ term: 2, leader: asNodeId('a') }],
   };
-  breaks('leader completeness', history, change([leader]));
+  assertViolation('leader completeness', history, change([leader]));
 });
 
 test('the model checker rejects an active membership that is not the last one in the log', () => {
-  const astray = node('a', [1], { membership: membershipOf(['a']) });
-  breaks('the membership in effect is the last in the log', {}, change([astray]));
+  const wrongMembership = node('a', [1], { membership: membershipOf(['a']) });
+  assertViolation('the membership in effect is the last in the log', {}, change([wrongMembership]));
 });
 
 test('the model checker rejects a read index that is stale or not committed', () => {
@@ -119,8 +130,8 @@ test('the model checker rejects a read index that is stale or not committed', ()
   const history = { committed: [committedEntry], reads };
   const answered = (index: number): Change =>
     change([node('a', [1])], { events: [{ kind: 'readReady', request: 101, index }] });
-  breaks('reads are linearizable', history, answered(0));
-  breaks('reads are linearizable', history, answered(2));
+  assertViolation('reads are linearizable', history, answered(0));
+  assertViolation('reads are linearizable', history, answered(2));
   assert.deepEqual(advanceHistory({ ...emptyHistory, ...history }, answered(1)).reads, []);
 });
 
@@ -132,7 +143,7 @@ test('the model checker reports the commit of a proposal that was definitely rej
     { ...leader, log, disk: log },
     { ...node('b', [1]), log, disk: log },
   ];
-  breaks('a rejected proposal is never committed', { refused: [7] }, change(nodes));
+  assertViolation('a rejected proposal is never committed', { refused: [7] }, change(nodes));
 });
 
 test('the model checker rejects a vote that is not persisted, and a second vote in one term', () => {

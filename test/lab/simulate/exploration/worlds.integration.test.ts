@@ -9,7 +9,7 @@ import { deepUnless } from '../../../support/tiers.ts';
 
 const page = repositoryFile('test/lab/simulate/exploration/worlds.md');
 const isUpdate = process.env['UPDATE'] === '1';
-const largest = isUpdate ? Number.POSITIVE_INFINITY : 20_000;
+const maxQuickStates = isUpdate ? Number.POSITIVE_INFINITY : 20_000;
 
 interface Counts {
   readonly states: number;
@@ -22,15 +22,18 @@ function rowOf({ name, description }: World, { states, transitions, depth, cuts 
   return `| ${name} | ${states} | ${transitions} | ${depth} | ${cuts} | ${description} |`;
 }
 
-const rows = /^\| ([a-z0-9-]+) \| (\d+) \| (\d+) \| (\d+) \| (\d+) \| (.*) \|$/gm;
+const rowPattern = /^\| ([a-z0-9-]+) \| (\d+) \| (\d+) \| (\d+) \| (\d+) \| (.*) \|$/gm;
 
-function documented(): ReadonlyMap<string, { readonly row: string; readonly states: number }> {
-  const found = readFileSync(page, 'utf8').matchAll(rows);
+function readDocumentedRows(): ReadonlyMap<
+  string,
+  { readonly row: string; readonly states: number }
+> {
+  const found = readFileSync(page, 'utf8').matchAll(rowPattern);
   return new Map([...found].map((it) => [it[1] ?? '', { row: it[0], states: Number(it[2]) }]));
 }
 
 test('worlds.md lists every exploration model with its description', { skip: isUpdate }, () => {
-  const table = documented();
+  const table = readDocumentedRows();
   assert.deepEqual(
     [...table.keys()],
     worlds.map(({ name }) => name),
@@ -42,10 +45,10 @@ test('worlds.md lists every exploration model with its description', { skip: isU
 const newRows: string[] = [];
 
 for (const world of worlds) {
-  const expected = documented().get(world.name);
+  const expected = readDocumentedRows().get(world.name);
   // Limit the search, because a bug in the Raft core can make the state space far larger than expected.
-  const maxStates = isUpdate ? Number.POSITIVE_INFINITY : 2 * (expected?.states ?? largest);
-  const register = deepUnless((expected?.states ?? 0) <= largest);
+  const maxStates = isUpdate ? Number.POSITIVE_INFINITY : 2 * (expected?.states ?? maxQuickStates);
+  const register = deepUnless((expected?.states ?? 0) <= maxQuickStates);
   register(`exploration finds no violation in model ${world.name}: ${world.description}`, () => {
     const { verdict, stats } = explore(world, { maxStates });
     const counterexample =
@@ -60,11 +63,11 @@ for (const world of worlds) {
 
 function writeTable(): void {
   const text = readFileSync(page, 'utf8')
-    .replaceAll(rows, '')
+    .replaceAll(rowPattern, '')
     .replace(/\n{3,}/g, '\n\n');
-  const ruler = '| --- | ---: | ---: | ---: | ---: | --- |\n';
-  assert.ok(text.includes(ruler), 'the table has a header');
-  writeFileSync(page, text.replace(ruler, `${ruler}${newRows.join('\n')}\n`));
+  const separatorRow = '| --- | ---: | ---: | ---: | ---: | --- |\n';
+  assert.ok(text.includes(separatorRow), 'the table has a header');
+  writeFileSync(page, text.replace(separatorRow, `${separatorRow}${newRows.join('\n')}\n`));
 }
 
 if (isUpdate) test('the table in worlds.md is regenerated', writeTable);

@@ -36,7 +36,7 @@ test('the library simulation produces the same run for the same seed', async () 
   assert.deepEqual(await simulateLibrary(9), await simulateLibrary(9));
 });
 
-const broken: readonly [Rule, string, Partial<Plan>, typeof startNodeOn][] = [
+const brokenNodes: readonly [Rule, string, Partial<Plan>, typeof startNodeOn][] = [
   [
     'version',
     'ignores its machine version',
@@ -74,7 +74,7 @@ const broken: readonly [Rule, string, Partial<Plan>, typeof startNodeOn][] = [
   ],
 ];
 
-for (const [rule, defect, plan, startNode] of broken) {
+for (const [rule, defect, plan, startNode] of brokenNodes) {
   test(`the library simulation detects a node that ${defect}`, async () => {
     const { violations } = await simulateLibrary(1, { keepsState: false, ...plan }, startNode);
     assert.ok(

@@ -59,7 +59,7 @@ deepTest('the simulator reports no violation when no component is broken', async
 });
 
 test('the simulator detects a disk that acknowledges writes before they are durable', async () => {
-  const eager = withStore((store) => ({
+  const earlyAckSystem = withStore((store) => ({
     ...store,
     write(write, done) {
       store.write(write, () => {});
@@ -67,7 +67,7 @@ test('the simulator detects a disk that acknowledges writes before they are dura
     },
   }));
   for (const files of [0, 1] as const) {
-    const { net, rule } = await findViolation(eager, { faults: { diskMs: 10, files } });
+    const { net, rule } = await findViolation(earlyAckSystem, { faults: { diskMs: 10, files } });
     assert.equal(net, 'invariants');
     assert.match(rule, /is durable before|acknowledged entries are durable|durable on a quorum/);
   }
@@ -106,22 +106,22 @@ deepTest('the simulator detects a disk that ignores log truncation', async () =>
 });
 
 test('the simulator detects a disk that loses its last entry on restart', async () => {
-  const forgetful = withStore((store) => ({
+  const lossySystem = withStore((store) => ({
     ...store,
     async load() {
       const stored = await store.load();
       return { ...stored, entries: stored.entries.slice(0, -1) };
     },
   }));
-  const { rule } = await findViolation(forgetful, { faults: { crashEveryMs: 300 } });
+  const { rule } = await findViolation(lossySystem, { faults: { crashEveryMs: 300 } });
   assert.equal(rule, 'a node remembers its log');
 });
 
 test('the simulator detects a network that alters terms', async () => {
-  const raise = withMessages((body) =>
+  const termRaisingSystem = withMessages((body) =>
     body.type === 'appendResponse' ? { ...body, term: Number(body['term']) + 1 } : body,
   );
-  await findViolation(raise);
+  await findViolation(termRaisingSystem);
 });
 
 test('the simulator detects a network that alters commands', async () => {
@@ -165,7 +165,7 @@ test('the simulator detects a response of the wrong type', async () => {
 });
 
 test('the simulator detects a missing or duplicate response', async () => {
-  for (const [copies, wanted] of [
+  for (const [copies, expectedRule] of [
     [0, 'every request is answered'],
     [2, 'a node answers each request once'],
   ] as const) {
@@ -177,7 +177,7 @@ test('the simulator detects a missing or duplicate response', async () => {
       };
       return linKvSystem.start({ ...context, send });
     };
-    assert.equal((await findViolation({ ...linKvSystem, start })).rule, wanted);
+    assert.equal((await findViolation({ ...linKvSystem, start })).rule, expectedRule);
   }
 });
 
@@ -233,7 +233,7 @@ test('the simulator detects a node in an infinite loop', async () => {
 
 test('the simulator detects a state machine that applies two commands at one position', async () => {
   let commands = 0;
-  const stuttering: System = {
+  const repeatedOrdinalSystem: System = {
     ...linKvSystem,
     start: (context: Context) =>
       linKvSystem.start({
@@ -243,5 +243,5 @@ test('the simulator detects a state machine that applies two commands at one pos
         },
       }),
   };
-  assert.equal((await findViolation(stuttering)).net, 'machine');
+  assert.equal((await findViolation(repeatedOrdinalSystem)).net, 'machine');
 });

@@ -84,8 +84,8 @@ test('simulate detects a nondeterministic state machine', async () => {
       return super.apply(deposit) + (++calls % 7 === 0 ? 1 : 0);
     }
   }
-  const fault = await findViolation(() => new NondeterministicBank(), 3);
-  assert.equal(fault?.rule, 'the same commands have the same results');
+  const violation = await findViolation(() => new NondeterministicBank(), 3);
+  assert.equal(violation?.rule, 'the same commands have the same results');
 });
 
 test('simulate detects a state machine whose results depend on the time', async () => {
@@ -105,14 +105,14 @@ test('simulate detects a state machine whose results depend on the time', async 
 });
 
 test('simulate detects a snapshot that omits part of the state', async () => {
-  class Forgetful extends Bank {
+  class IncompleteSnapshotBank extends Bank {
     override snapshot(): Accounts {
       const { anna = 0 } = this.balances;
       return { anna };
     }
   }
-  const fault = await findViolation(() => new Forgetful(), 10);
-  assert.ok(fault !== null);
+  const violation = await findViolation(() => new IncompleteSnapshotBank(), 10);
+  assert.ok(violation !== null);
 });
 
 test('simulate detects a restore that keeps old state', async () => {
@@ -124,8 +124,8 @@ test('simulate detects a restore that keeps old state', async () => {
       }
     }
   }
-  const fault = await findViolation(() => new MergingRestoreBank(), 20);
-  assert.equal(fault?.net, 'machine');
+  const violation = await findViolation(() => new MergingRestoreBank(), 20);
+  assert.equal(violation?.net, 'machine');
 });
 
 test('simulate detects a query that modifies the state', async () => {
@@ -135,8 +135,8 @@ test('simulate detects a query that modifies the state', async () => {
       return super.query(account);
     }
   }
-  const fault = await findViolation(() => new MutatingQueryBank(), 3);
-  assert.ok(fault !== null);
+  const violation = await findViolation(() => new MutatingQueryBank(), 3);
+  assert.ok(violation !== null);
 });
 
 test('simulate detects a state machine that throws, and reports its error', async () => {
@@ -147,9 +147,9 @@ test('simulate detects a state machine that throws, and reports its error', asyn
       return balance;
     }
   }
-  const fault = await findViolation(() => new ThrowingBank(), 3);
-  assert.equal(fault?.net, 'node');
-  assert.match(fault?.detail ?? '', /no account holds so much/);
+  const violation = await findViolation(() => new ThrowingBank(), 3);
+  assert.equal(violation?.net, 'node');
+  assert.match(violation?.detail ?? '', /no account holds so much/);
   // With only the state machine comparison enabled, the run still finishes, and reports no violation.
   const plan = { faultyMs: 3000 };
   const machine = () => new ThrowingBank();
@@ -170,12 +170,12 @@ test('simulate detects a state machine that mutates its command', async () => {
       return super.apply(deposit);
     }
   }
-  const fault = await findViolation(() => new CommandMutatingBank(), 3);
-  assert.match(fault?.detail ?? '', /read only property 'amount'/);
+  const violation = await findViolation(() => new CommandMutatingBank(), 3);
+  assert.match(violation?.detail ?? '', /read only property 'amount'/);
 });
 
 deepTest('explainFailure shrinks a failing run of a custom state machine', async () => {
-  class Forgetful extends Bank {
+  class IncompleteSnapshotBank extends Bank {
     override snapshot(): Accounts {
       return {};
     }
@@ -186,7 +186,7 @@ deepTest('explainFailure shrinks a failing run of a custom state machine', async
       seed: plan.seed,
       plan,
       faults: plan.faults,
-      machine: () => new Forgetful(),
+      machine: () => new IncompleteSnapshotBank(),
       workload: bankWorkload,
     });
   const isFailing = async (seed: number): Promise<boolean> =>
@@ -214,11 +214,11 @@ test('simulate requires a workload and serializable snapshots for a custom state
     simulate({ seed: 1, machine: () => new Bank() }),
     /workload is required when machine is set/,
   );
-  class WithMap extends Bank {
+  class MapSnapshotBank extends Bank {
     override snapshot(): Accounts {
       return new Map([['anna', 1]]) as unknown as Accounts;
     }
   }
-  const fault = await findViolation(() => new WithMap(), 3);
-  assert.match(fault?.detail ?? '', /snapshotFormat is required/);
+  const violation = await findViolation(() => new MapSnapshotBank(), 3);
+  assert.match(violation?.detail ?? '', /snapshotFormat is required/);
 });

@@ -57,7 +57,7 @@ function check(log: readonly Entry[], events: readonly HistoryEvent[]): string {
     ...defaultSessionLimits,
     resultWeight: 100,
   });
-  const asked = new Map<number, Parameters<typeof record.invoke>[2]>();
+  const invoked = new Map<number, Parameters<typeof record.invoke>[2]>();
   for (const event of events) {
     if ('ask' in event) {
       const operation =
@@ -65,12 +65,12 @@ function check(log: readonly Entry[], events: readonly HistoryEvent[]): string {
           ? ({ kind: 'command', command: event.add } as const)
           : ({ kind: 'query', query: null } as const);
       const numbered = { number: event.ask, operation };
-      asked.set(event.ask, numbered);
+      invoked.set(event.ask, numbered);
       record.invoke(0, 0, numbered);
       continue;
     }
     const number = 'answer' in event ? event.answer : event.refuse;
-    const numbered = asked.get(number);
+    const numbered = invoked.get(number);
     assert.ok(numbered !== undefined);
     const outcome: Outcome<number> =
       'answer' in event
@@ -79,7 +79,7 @@ function check(log: readonly Entry[], events: readonly HistoryEvent[]): string {
     record.complete(0, 0, numbered, { type: 'answer' in event ? 'ok' : 'fail', outcome });
   }
   // Open the session at index 0, so that the commands start at index 1.
-  const opening: LogEntry = {
+  const openSessionEntry: LogEntry = {
     kind: 'command',
     index: asLogIndex(0),
     term: asTerm(1),
@@ -90,7 +90,7 @@ function check(log: readonly Entry[], events: readonly HistoryEvent[]): string {
     const command = typeof entry === 'number' ? addition(entry, at + 1) : entry;
     return { kind: 'command', index: asLogIndex(at + 1), term: asTerm(1), command, bytes: 1 };
   });
-  const checked = record.check([opening, ...entries]);
+  const checked = record.check([openSessionEntry, ...entries]);
   return checked.verdict === 'valid' ? 'valid' : checked.rule;
 }
 
@@ -128,9 +128,12 @@ test('the history check applies a retried command once, but accepts the log inde
 });
 
 test('the history check ignores a command with an unknown session or an outdated sequence number', () => {
-  const gone = [{ ask: 1, add: 1 }, { refuse: 1 }];
-  assert.equal(check([addition(1, 1, 1, 9)], gone), 'valid');
-  assert.equal(check([addition(2, 2, 2), addition(1, 1)], [...gone, { ask: 2, add: 2 }]), 'valid');
+  const rejected = [{ ask: 1, add: 1 }, { refuse: 1 }];
+  assert.equal(check([addition(1, 1, 1, 9)], rejected), 'valid');
+  assert.equal(
+    check([addition(2, 2, 2), addition(1, 1)], [...rejected, { ask: 2, add: 2 }]),
+    'valid',
+  );
 });
 
 test('the history check requires that acknowledged commands are in the log, and rejected commands are not', () => {

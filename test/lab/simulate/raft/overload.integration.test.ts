@@ -31,7 +31,7 @@ const run = (system: System, plan: Plan, options?: SimulationOptions) =>
 const sentAtMs = new WeakMap<Body, number>();
 
 /** Nodes that resend their last peer message as many times as `times` returns. */
-function repeating(times: (event: { readonly delayMs: number } | 'tick') => number): System {
+function withResends(times: (event: { readonly delayMs: number } | 'tick') => number): System {
   return {
     ...linKvSystem,
     start(context) {
@@ -59,7 +59,7 @@ function repeating(times: (event: { readonly delayMs: number } | 'tick') => numb
 }
 
 /** Nodes that answer each late message with ten more. */
-const impatient = repeating((event) => (event !== 'tick' && event.delayMs > 100 ? 10 : 0));
+const amplifyingSystem = withResends((event) => (event !== 'tick' && event.delayMs > 100 ? 10 : 0));
 
 test('some simulation seeds generate network overloads, and a few generate clusters of up to 25 nodes', () => {
   const plans = Array.from({ length: 1000 }, (_, at) => drawPlan(at + 1));
@@ -92,20 +92,27 @@ test('network overloads alternate with normal periods, and the fault phase ends 
 });
 
 test('nodes that answer late messages with extra traffic fail the simulation only under overload', async () => {
-  assert.equal((await run(impatient, planWith({ ...overloads, overloadMs: 0 }))).violation, null);
-  const { violation } = await run(impatient, planWith(overloads));
+  assert.equal(
+    (await run(amplifyingSystem, planWith({ ...overloads, overloadMs: 0 }))).violation,
+    null,
+  );
+  const { violation } = await run(amplifyingSystem, planWith(overloads));
   assert.equal(violation?.rule, 'network delay does not cause a message storm');
 });
 
 test('a message storm ends the simulation even if liveness is not checked', async () => {
-  const { violation, counts } = await run(impatient, planWith(overloads), { nets: ['machine'] });
+  const { violation, counts } = await run(amplifyingSystem, planWith(overloads), {
+    nets: ['machine'],
+  });
   assert.equal(violation, null);
   assert.ok(counts.messages < 20_000, `${counts.messages}`);
 });
 
 test('shrinking a run that fails with a message storm keeps the network overload that causes it', async () => {
-  const failure = await run(impatient, planWith({ ...overloads, loss: 0.01 }));
-  const { plan } = await shrinkPlan(failure, (smaller) => run(impatient, smaller), { maxRuns: 15 });
+  const failure = await run(amplifyingSystem, planWith({ ...overloads, loss: 0.01 }));
+  const { plan } = await shrinkPlan(failure, (smaller) => run(amplifyingSystem, smaller), {
+    maxRuns: 15,
+  });
   assert.deepEqual(plan.faults, overloads);
 });
 
@@ -126,8 +133,8 @@ test('the simulator detects a cluster that recovers too slowly from an overload'
 });
 
 test('the simulator detects an idle cluster that sends more than heartbeats', async () => {
-  const restless = repeating((event) => (event === 'tick' ? 1 : 0));
-  const { violation } = await run(restless, planWith(overloads));
+  const chattySystem = withResends((event) => (event === 'tick' ? 1 : 0));
+  const { violation } = await run(chattySystem, planWith(overloads));
   assert.equal(violation?.rule, 'an idle cluster sends only heartbeats and their responses');
 });
 
@@ -139,11 +146,13 @@ test('25 nodes recover from a stall of 8 s on a network of 250 messages a second
 });
 
 test('nodes that add traffic only after long delays pass the overload check, but fail the stall check', async () => {
-  const stubborn = repeating((event) => (event !== 'tick' && event.delayMs > 2000 ? 2 : 0));
+  const slowAmplifyingSystem = withResends((event) =>
+    event !== 'tick' && event.delayMs > 2000 ? 2 : 0,
+  );
   const stall = { ...overloads, stallMs: 8000, capacityAfterStall: 120 };
   assert.equal((await run(linKvSystem, planWith(stall))).violation, null);
-  assert.equal((await run(stubborn, planWith(overloads))).violation, null);
-  const { violation } = await run(stubborn, planWith(stall));
+  assert.equal((await run(slowAmplifyingSystem, planWith(overloads))).violation, null);
+  const { violation } = await run(slowAmplifyingSystem, planWith(stall));
   assert.equal(violation?.rule, 'retries back off until a stalled network has drained');
 });
 

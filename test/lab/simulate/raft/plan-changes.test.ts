@@ -26,7 +26,7 @@ test('parseChange parses overrides of plan fields, faults and settings', () => {
 });
 
 test('parseChange rejects invalid overrides, and lists the valid names or range', () => {
-  const refused: readonly (readonly [string, RegExp])[] = [
+  const invalidOverrides: readonly (readonly [string, RegExp])[] = [
     ['nodes', /invalid override "nodes": expected NAME=VALUE, such as nodes=3/],
     ['', /invalid override/],
     ['nodse=3', /unknown parameter "nodse"; known: nodes .* settings.NAME faults.NAME/],
@@ -54,7 +54,7 @@ test('parseChange rejects invalid overrides, and lists the valid names or range'
     ['settings.electionTimeoutTicks=10..19', /at least twice/],
     ['faults=all', /unknown parameter "faults"/],
   ];
-  for (const [text, reason] of refused) {
+  for (const [text, reason] of invalidOverrides) {
     assert.throws(
       () => parseChange(text),
       (error) => error instanceof PlanChangeError && reason.test(error.message),

@@ -6,14 +6,14 @@ import { simulate } from '../../../../src/lab/simulator.ts';
 import { machineFixtures } from '../../../machine/random-operations.ts';
 import { isDeep } from '../../../support/tiers.ts';
 
-for (const { name, kit, draw } of machineFixtures) {
+for (const { name, kit, randomOperation } of machineFixtures) {
   test(`the ${name} state machine passes simulations with faults`, async () => {
     let ok = 0;
     for (let seed = 1; seed <= (isDeep ? 6 : 2); seed++) {
       const { violation, counts } = await simulate({
         seed,
         machine: () => kit.create(),
-        workload: draw,
+        workload: randomOperation,
         snapshotFormat: kit.snapshots,
         // Lagging nodes get snapshots, not only entries.
         plan: { faultyMs: 2500, settings: { snapshotEntries: 6, trailingEntries: 2 } },

@@ -32,8 +32,8 @@ test('simulating the same seed twice produces the same sequence of events', asyn
 
 test('an onEvent listener does not change the simulated run', async () => {
   const { traceHash } = await simulate({ seed: 4, plan: short });
-  const watched = await simulate({ seed: 4, plan: short, onEvent: () => {} });
-  assert.equal(watched.traceHash, traceHash);
+  const withListener = await simulate({ seed: 4, plan: short, onEvent: () => {} });
+  assert.equal(withListener.traceHash, traceHash);
 });
 
 test('different seeds give different simulated runs', async () => {
@@ -61,32 +61,32 @@ test('a simulation without faults answers every request, and has one election', 
 });
 
 test('drawPlan applies overrides without changing the other generated values', () => {
-  const drawn = drawPlan(8);
+  const generated = drawPlan(8);
   const changed = drawPlan(8, {
     nodes: 4,
     faults: { loss: 0.25 },
     settings: { trailingEntries: 7 },
   });
   assert.deepEqual(changed, {
-    ...drawn,
+    ...generated,
     nodes: 4,
-    faults: { ...drawn.faults, loss: 0.25 },
-    settings: { ...drawn.settings, trailingEntries: 7 },
+    faults: { ...generated.faults, loss: 0.25 },
+    settings: { ...generated.settings, trailingEntries: 7 },
   });
 });
 
 test('the first 100 seeds enable every fault, some at maximum intensity', () => {
   const plans = Array.from({ length: 100 }, (_, at) => drawPlan(at + 1));
-  const largest = (strength: (plan: (typeof plans)[number]) => number): number =>
+  const maxOf = (strength: (plan: (typeof plans)[number]) => number): number =>
     Math.max(...plans.map(strength));
-  assert.ok(largest(({ faults }) => faults.loss) >= 0.3);
-  assert.ok(largest(({ faults }) => faults.duplication) >= 0.5);
-  assert.ok(largest(({ faults }) => faults.clockSpread) >= 0.5);
-  assert.ok(largest(({ faults }) => faults.massCrash) > 0.3);
+  assert.ok(maxOf(({ faults }) => faults.loss) >= 0.3);
+  assert.ok(maxOf(({ faults }) => faults.duplication) >= 0.5);
+  assert.ok(maxOf(({ faults }) => faults.clockSpread) >= 0.5);
+  assert.ok(maxOf(({ faults }) => faults.massCrash) > 0.3);
   const electionMs = ({ settings, tickMs }: (typeof plans)[number]): number =>
     settings.electionTimeoutTicks.min * tickMs;
   assert.ok(
-    largest((plan) => plan.faults.spikeMs / electionMs(plan)) > 9,
+    maxOf((plan) => plan.faults.spikeMs / electionMs(plan)) > 9,
     'some latency spike lasts about ten election timeouts',
   );
   for (const fault of Object.keys(drawPlan(1).faults) as (keyof ReturnType<
@@ -102,22 +102,22 @@ test('the first 100 seeds enable every fault, some at maximum intensity', () => 
       `${fault} is always on`,
     );
   }
-  const smallest = (limit: (plan: (typeof plans)[number]) => number): number =>
+  const minOf = (limit: (plan: (typeof plans)[number]) => number): number =>
     Math.min(...plans.map(limit));
   assert.equal(
-    smallest(({ settings }) => settings.maxAppendEntries),
+    minOf(({ settings }) => settings.maxAppendEntries),
     1,
   );
   assert.equal(
-    smallest(({ settings }) => settings.maxInflightAppends),
+    minOf(({ settings }) => settings.maxInflightAppends),
     1,
   );
   assert.equal(
-    smallest(({ settings }) => settings.snapshotEntries),
+    minOf(({ settings }) => settings.snapshotEntries),
     1,
   );
   assert.equal(
-    smallest(({ settings }) => settings.maxSnapshotChunkBytes),
+    minOf(({ settings }) => settings.maxSnapshotChunkBytes),
     10,
   );
 });
@@ -134,7 +134,7 @@ deepTest('the first 20 seeds produce every kind of trace event', async () => {
     const faults = seed === 1 ? { crashEveryMs: 300, massCrash: 0.5 } : {};
     assertValid(await simulate({ seed, faults, plan: { faultyMs: 2500 }, onEvent }));
   }
-  const wanted = ['start', 'step', 'drain', 'durable', 'snapshot', 'halt', 'crash']
+  const expectedKinds = ['start', 'step', 'drain', 'durable', 'snapshot', 'halt', 'crash']
     .concat(['send', 'receive', 'lose', 'invoke', 'complete', 'rot moment'])
     .concat(['kill begin', 'kill end', 'pause begin', 'pause end'])
     .concat(['partition begin', 'partition end'])
@@ -147,7 +147,7 @@ deepTest('the first 20 seeds produce every kind of trace event', async () => {
     .concat(['effect restore', 'effect compact', 'effect readReady', 'effect refuse'])
     .concat(['effect transferred', 'effect halt', 'input storageFailed']);
   assert.deepEqual(
-    wanted.filter((kind) => !kinds.has(kind)),
+    expectedKinds.filter((kind) => !kinds.has(kind)),
     [],
   );
 });

@@ -21,7 +21,7 @@ function write(...indices: readonly number[]): StoreWrite<string> {
   return { hardState: null, snapshotChunk: null, truncateFrom: null, entries };
 }
 
-const usual: FileFaults = { ...noFaults, files: 1, segmentBytes: 4096 };
+const defaultFaults: FileFaults = { ...noFaults, files: 1, segmentBytes: 4096 };
 
 function create(faults: Partial<FileFaults> = {}, seed = 1) {
   const clock = new VirtualClock();
@@ -31,7 +31,7 @@ function create(faults: Partial<FileFaults> = {}, seed = 1) {
     node: 'n1',
     clock,
     random: createRandom(seed),
-    faults: { ...usual, ...faults },
+    faults: { ...defaultFaults, ...faults },
     format: textFormat,
     observer: {
       onDurable: ({ entries }) => durable.push(...entries.map(({ index }) => index)),
@@ -42,9 +42,11 @@ function create(faults: Partial<FileFaults> = {}, seed = 1) {
     onTurn() {},
   });
   /** Loads the store. Returns its entry indices, an error message, or null if loading never finishes. */
-  const load = async (acts = (): boolean => true): Promise<readonly number[] | string | null> => {
+  const load = async (
+    mayProceed = (): boolean => true,
+  ): Promise<readonly number[] | string | null> => {
     let result: readonly number[] | string | null = null;
-    void store.load(acts).then(
+    void store.load(mayProceed).then(
       ({ entries }) => {
         result = entries.map(({ index }) => index);
       },
@@ -95,7 +97,7 @@ test('SimulatedFileStore fails to start if the disk fails during loading, and su
   assert.equal(await load(), null);
   assert.deepEqual(events, ['did not start']);
   store.crash();
-  store.setFaults(usual);
+  store.setFaults(defaultFaults);
   assert.deepEqual(await load(), []);
 });
 
@@ -112,24 +114,24 @@ test('a full simulated disk fails the write, and keeps all acknowledged entries'
   assert.match(events.at(-1) ?? '', /simulated disk write failure/);
   const acknowledged = [...durable];
   store.crash();
-  store.setFaults(usual);
+  store.setFaults(defaultFaults);
   assert.deepEqual(((await load()) ?? []).slice(0, acknowledged.length), acknowledged);
 });
 
 test('SimulatedFileStore recovers from a crash between any two disk operations', async () => {
-  let isSafe = false;
-  for (let actions = 0; !isSafe; actions++) {
+  let isPastLastOperation = false;
+  for (let actions = 0; !isPastLastOperation; actions++) {
     const { clock, store, load, save, durable, events } = create();
-    let left = actions;
-    const acts = (): boolean => {
-      if (left-- > 0) return true;
+    let remaining = actions;
+    const mayProceed = (): boolean => {
+      if (remaining-- > 0) return true;
       store.crash();
       return false;
     };
-    await load(acts);
-    if (left >= 0) save(1);
+    await load(mayProceed);
+    if (remaining >= 0) save(1);
     await clock.advance(1);
-    isSafe = left > 0;
+    isPastLastOperation = remaining > 0;
     store.crash();
     assert.deepEqual(await load(), durable, `crash after ${actions} disk operations`);
     assert.ok(events.every((event) => event === '1: durable'));
@@ -137,7 +139,7 @@ test('SimulatedFileStore recovers from a crash between any two disk operations',
 });
 
 test('after a bit flip, SimulatedFileStore either fails to load or loses no data', async () => {
-  let refusals = 0;
+  let loadFailures = 0;
   for (let seed = 1; seed <= 100; seed++) {
     const { clock, store, load, save, events } = create({ segmentBytes: 700 }, seed);
     await load();
@@ -147,11 +149,11 @@ test('after a bit flip, SimulatedFileStore either fails to load or loses no data
     store.corrupt();
     assert.ok(store.isCorrupted);
     const found = await load();
-    if (typeof found === 'string') refusals++;
+    if (typeof found === 'string') loadFailures++;
     assert.equal(store.isLost, typeof found === 'string');
     assert.ok(events.every((event) => event.endsWith(': durable')));
   }
-  assert.ok(refusals > 30, `${refusals} of 100`);
+  assert.ok(loadFailures > 30, `${loadFailures} of 100`);
 });
 
 const empty: StoredState<string> = {
@@ -165,18 +167,18 @@ test('LogStoreModel detects lost entries, extra entries, and truncated entries t
   model.write(write(1, 2, 3));
   model.acknowledge();
   model.write({ ...write(2), truncateFrom: asLogIndex(2) });
-  const holding = (...indices: readonly number[]) =>
+  const checkIndices = (...indices: readonly number[]) =>
     model.checkLoaded({ ...empty, entries: indices.map(entry) }).kind;
-  assert.equal(holding(1, 2, 3), 'held');
-  assert.equal(holding(1), 'held', 'only the truncation of the second write is durable');
-  assert.equal(holding(1, 2), 'held');
-  assert.equal(holding(), 'wrong');
-  assert.equal(holding(1, 2, 3, 4), 'wrong');
-  assert.equal(holding(2, 3), 'wrong');
+  assert.equal(checkIndices(1, 2, 3), 'held');
+  assert.equal(checkIndices(1), 'held', 'only the truncation of the second write is durable');
+  assert.equal(checkIndices(1, 2), 'held');
+  assert.equal(checkIndices(), 'wrong');
+  assert.equal(checkIndices(1, 2, 3, 4), 'wrong');
+  assert.equal(checkIndices(2, 3), 'wrong');
   model.acknowledge();
-  assert.equal(holding(1, 2), 'held');
-  assert.equal(holding(1, 2, 3), 'wrong', 'truncated entries must not reappear');
-  assert.equal(holding(1), 'wrong');
+  assert.equal(checkIndices(1, 2), 'held');
+  assert.equal(checkIndices(1, 2, 3), 'wrong', 'truncated entries must not reappear');
+  assert.equal(checkIndices(1), 'wrong');
   const voted = { currentTerm: asTerm(1), votedFor: null };
   const entries = [entry(1), entry(2)];
   assert.equal(model.checkLoaded({ ...empty, entries, hardState: voted }).kind, 'wrong');

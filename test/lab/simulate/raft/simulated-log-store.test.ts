@@ -16,7 +16,7 @@ import {
   type Entry,
 } from '../../../../src/raft/index.ts';
 
-const instant: DiskFaults = { diskMs: 0, diskFailure: 0, lostWrites: 1 };
+const instantDisk: DiskFaults = { diskMs: 0, diskFailure: 0, lostWrites: 1 };
 
 function entry(index: number): Entry<string> {
   const command = `c${index}`;
@@ -34,7 +34,7 @@ function open(faults: Partial<DiskFaults> = {}, seed = 1) {
   const store = new SimulatedLogStore<string>(
     clock,
     createRandom(seed),
-    { ...instant, ...faults },
+    { ...instantDisk, ...faults },
     {
       onDurable: ({ entries }) => void durable.push(...entries.map(({ index }) => index)),
       onSnapshot() {},
@@ -45,21 +45,21 @@ function open(faults: Partial<DiskFaults> = {}, seed = 1) {
     store.write(write(...indices), (failure) => {
       acks.push(`${indices.join(' ')}: ${failure?.message ?? 'durable'}`);
     });
-  const kept = async (): Promise<number[]> =>
+  const loadIndices = async (): Promise<number[]> =>
     (await store.load()).entries.map(({ index }) => index);
-  return { clock, store, save, kept, said: acks, durable };
+  return { clock, store, save, kept: loadIndices, acks, durable };
 }
 
 test('SimulatedLogStore acknowledges writes synchronously if diskMs is 0', async () => {
-  const { save, kept, said: acks, durable } = open();
+  const { save, kept: loadIndices, acks, durable } = open();
   save(1, 2);
   assert.deepEqual(acks, ['1 2: durable']);
   assert.deepEqual(durable, [1, 2]);
-  assert.deepEqual(await kept(), [1, 2]);
+  assert.deepEqual(await loadIndices(), [1, 2]);
 });
 
 test('a slow SimulatedLogStore acknowledges writes in order, with group commit', async () => {
-  const { clock, save, said: acks, durable } = open({ diskMs: 10 });
+  const { clock, save, acks, durable } = open({ diskMs: 10 });
   save(1);
   save(2);
   save(3);
@@ -73,24 +73,24 @@ test('a slow SimulatedLogStore acknowledges writes in order, with group commit',
 });
 
 test('a crash of SimulatedLogStore loses unsynced writes, and never calls their callbacks', async () => {
-  const { clock, store, save, kept, said: acks } = open({ diskMs: 10 });
+  const { clock, store, save, kept: loadIndices, acks } = open({ diskMs: 10 });
   save(1);
   while (acks.length === 0) assert.ok(clock.runNext(100));
   save(2);
   store.crash();
   await clock.advance(100);
   assert.deepEqual(acks, ['1: durable']);
-  assert.deepEqual(await kept(), [1]);
+  assert.deepEqual(await loadIndices(), [1]);
 });
 
 test('a crash of SimulatedLogStore may keep any prefix of the unsynced entries', async () => {
   const lengths = new Set<number>();
   for (let seed = 1; seed <= 60; seed++) {
-    const { store, save, kept } = open({ diskMs: 10, lostWrites: 0 }, seed);
+    const { store, save, kept: loadIndices } = open({ diskMs: 10, lostWrites: 0 }, seed);
     save(1, 2);
     save(3, 4);
     store.crash();
-    const entries = await kept();
+    const entries = await loadIndices();
     assert.deepEqual(entries, [1, 2, 3, 4].slice(0, entries.length));
     lengths.add(entries.length);
   }
@@ -98,7 +98,7 @@ test('a crash of SimulatedLogStore may keep any prefix of the unsynced entries',
 });
 
 test('after a write failure, SimulatedLogStore fails all writes until the restart', async () => {
-  const { clock, store, save, kept, said: acks } = open({ diskFailure: 1 });
+  const { clock, store, save, kept: loadIndices, acks } = open({ diskFailure: 1 });
   save(1);
   save(2);
   await clock.advance(100);
@@ -106,8 +106,8 @@ test('after a write failure, SimulatedLogStore fails all writes until the restar
     acks.length >= 2 && acks.every((line) => line.endsWith('simulated disk write failure')),
   );
   store.crash();
-  store.setFaults(instant);
-  assert.deepEqual(await kept(), []);
+  store.setFaults(instantDisk);
+  assert.deepEqual(await loadIndices(), []);
   save(1);
   assert.equal(acks.at(-1), '1: durable');
 });

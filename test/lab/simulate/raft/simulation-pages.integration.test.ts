@@ -15,7 +15,10 @@ const directory = mkdtempSync(join(tmpdir(), 'raftwright-simulation-pages-'));
 after(() => rmSync(directory, { recursive: true }));
 
 /** Runs a short simulation, and records its events. `change` may alter each event first. */
-async function listenTo(seed: number, change: (event: TraceEvent) => TraceEvent = (it) => it) {
+async function recordSimulation(
+  seed: number,
+  change: (event: TraceEvent) => TraceEvent = (it) => it,
+) {
   const plan = drawPlan(seed, { faultyMs: 2000 });
   const listener = new SimulationListener(plan);
   const result = await runPlan(plan, { onEvent: (event) => listener.add(change(event)) });
@@ -23,9 +26,9 @@ async function listenTo(seed: number, change: (event: TraceEvent) => TraceEvent 
 }
 
 test("collecting report data does not change a simulation, and the report's counts match the result", async () => {
-  const { result, run } = await listenTo(17);
-  const alone = await runPlan(drawPlan(17, { faultyMs: 2000 }));
-  assert.equal(result.traceHash, alone.traceHash);
+  const { result, run } = await recordSimulation(17);
+  const withoutListener = await runPlan(drawPlan(17, { faultyMs: 2000 }));
+  assert.equal(result.traceHash, withoutListener.traceHash);
   const { ok, fail, info } = run.statistics.all;
   const counted = { ok: result.counts.ok, fail: result.counts.fail, info: result.counts.info };
   assert.deepEqual({ ok, fail, info }, counted);
@@ -43,7 +46,7 @@ test("collecting report data does not change a simulation, and the report's coun
 });
 
 test('a valid simulation writes a report whose operations link to its diagram', async () => {
-  const { run } = await listenTo(5);
+  const { run } = await recordSimulation(5);
   assert.deepEqual(writeRunPages(directory, run), ['report.html', 'diagram.html']);
   const html = readFileSync(join(directory, 'report.html'), 'utf8');
   assert.match(html, /Simulation: seed 5 <span class="verdict valid">linearizable/);
@@ -54,7 +57,7 @@ test('a valid simulation writes a report whose operations link to its diagram', 
 test('a non-linearizable simulation writes a counterexample page, and a later passing run deletes it', async () => {
   let isAltered = false;
   const reads = new Set<number>();
-  const { run } = await listenTo(5, (event) => {
+  const { run } = await recordSimulation(5, (event) => {
     if (event.kind === 'invoke' && event.f === 'read') reads.add(event.operation);
     const isRead = event.kind === 'complete' && event.type === 'ok' && reads.has(event.operation);
     if (!isRead || event.timeMs < 1000 || isAltered) return event;
@@ -68,7 +71,7 @@ test('a non-linearizable simulation writes a counterexample page, and a later pa
   assert.deepEqual(readdirSync(directory).sort(), [...files].sort());
   const html = readFileSync(join(directory, 'counterexample.html'), 'utf8');
   assert.match(html, /99/);
-  const { run: valid } = await listenTo(5);
+  const { run: valid } = await recordSimulation(5);
   writeRunPages(directory, valid);
   assert.deepEqual(readdirSync(directory).sort(), ['diagram.html', 'report.html']);
 });

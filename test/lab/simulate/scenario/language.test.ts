@@ -265,7 +265,7 @@ test('with "disk slowSnapshots", a snapshot stays pending until "save"', () => {
 });
 
 test('the scenario safety check detects two leaders in a term, and two commands at an index', () => {
-  const leads = (term: number): CheckedNode['roleChanges'][number] => ({
+  const leaderChange = (term: number): CheckedNode['roleChanges'][number] => ({
     kind: 'roleChange',
     role: 'leader',
     previousRole: 'candidate',
@@ -275,11 +275,11 @@ test('the scenario safety check detects two leaders in a term, and two commands 
   });
   const check = (...nodes: readonly Omit<CheckedNode, 'id'>[]) =>
     new SafetyChecker().check(nodes.map((node, at) => ({ id: asNodeId(`n${at + 1}`), ...node })));
-  const nothing = { roleChanges: [], applied: [], restored: { index: 0, commands: [] } };
-  const applied = (text: string) => ({ ...nothing, applied: parseEntries(text, 0) });
-  const leading = (term: number) => ({ ...nothing, roleChanges: [leads(term)] });
+  const emptyNode = { roleChanges: [], applied: [], restored: { index: 0, commands: [] } };
+  const applied = (text: string) => ({ ...emptyNode, applied: parseEntries(text, 0) });
+  const leading = (term: number) => ({ ...emptyNode, roleChanges: [leaderChange(term)] });
   const restored = (index: number, ...commands: readonly string[]) => ({
-    ...nothing,
+    ...emptyNode,
     restored: { index, commands },
   });
   assert.equal(check(leading(1), leading(2), applied('1,2:a'), applied('1')), null);
@@ -305,10 +305,10 @@ test('the scenario README documents every command and expectation', () => {
     /\s+/g,
     ' ',
   );
-  for (const { usage, description: does } of Object.values(commands)) {
+  for (const { usage, description } of Object.values(commands)) {
     assert.ok(
-      page.includes(`- \`${usage}\`: ${does}`),
-      `test/scenarios/README.md lacks: ${usage}: ${does}`,
+      page.includes(`- \`${usage}\`: ${description}`),
+      `test/scenarios/README.md lacks: ${usage}: ${description}`,
     );
   }
   const usages = [...Object.values(expectations).map(({ usage }) => usage), ...nodeExpectations];

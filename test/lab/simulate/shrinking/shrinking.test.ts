@@ -44,8 +44,8 @@ test('a run that fails from a Raft bug shrinks to a small plan and a short scrip
       /\n {2}BROKEN: a candidate asks for votes only after its own vote is durable \(n\d\)/,
     );
   });
-  const fine = await runPlan(drawPlan(3, { faultyMs: 500 }));
-  assert.equal(fine.violation, null, 'the injected bug is removed again');
+  const withoutBug = await runPlan(drawPlan(3, { faultyMs: 500 }));
+  assert.equal(withoutBug.violation, null, 'the injected bug is removed again');
 });
 
 test('a script that reproduces an injected Raft bug passes once the bug is removed', async () => {
@@ -64,17 +64,17 @@ test('shrinking a failing simulation is deterministic, and respects its work lim
       return runPlan(...args);
     };
     const plan = drawPlan(5, { faultyMs: 2000 });
-    const few = { maxRuns: 7, maxScriptLines: 200 };
-    const report = await explainFailure(plan, counted, few);
+    const tightLimits = { maxRuns: 7, maxScriptLines: 200 };
+    const report = await explainFailure(plan, counted, tightLimits);
     assert.equal(report.runs, runs);
-    assert.ok(runs <= few.maxRuns + 2);
+    assert.ok(runs <= tightLimits.maxRuns + 2);
     assert.ok(report.scriptRuns < 50);
-    assert.deepEqual(await explainFailure(plan, runPlan, few), report);
+    assert.deepEqual(await explainFailure(plan, runPlan, tightLimits), report);
   });
 });
 
 /** A buggy counter whose snapshots are off by one. */
-class ForgetfulCounter {
+class OffByOneCounter {
   #n = 0;
   apply(step: number): number {
     this.#n += step;
@@ -96,7 +96,7 @@ const runCounter: RunPlan = ({ seed, faults, ...plan }, options) =>
     seed,
     faults,
     plan,
-    machine: () => new ForgetfulCounter(),
+    machine: () => new OffByOneCounter(),
     workload: (random) =>
       random() < 0.3 ? { kind: 'query', query: null } : { kind: 'command', command: 1 },
     ...options,
@@ -116,8 +116,8 @@ deepTest(
     const report = await explainFailure(plan, runCounter, { ...limits, maxRuns: 30 });
     assert.ok(isSameFailure(failure, report.result));
     assert.equal(report.script, null);
-    const faultsOf = ({ faults }: Plan): number => Object.values(faults).filter(Boolean).length;
-    assert.ok(faultsOf(report.plan) < faultsOf(plan));
+    const faultCountOf = ({ faults }: Plan): number => Object.values(faults).filter(Boolean).length;
+    assert.ok(faultCountOf(report.plan) < faultCountOf(plan));
     assert.ok(report.plan.nodes <= plan.nodes);
     assert.match(report.trace, /^\d+\.\d{4} {1,3}n\d .*$/m);
     assert.match(report.trace, / n\d ← n\d \w+/);

@@ -67,13 +67,13 @@ export async function firstViolation(overrides: PlanOverrides, variants = 100): 
 }
 
 /** Members that detect corruption quickly, and repair themselves. */
-export const healing: PlanOverrides = {
+export const selfRepairPlan: PlanOverrides = {
   flags: ['--rejoin', '--snapshot-count=10'],
   thresholds: { scrubPauseMs: 300, scrubBytesPerSecond: 1e7 },
 };
 
 /** Three members that fill disks of the minimum supported size, scaled down to keep the test fast. */
-export const filling: PlanOverrides = {
+export const fullDiskPlan: PlanOverrides = {
   capacities: [2_050_000, 2_050_000, 2_050_000],
   thresholds: { leastFileBytes: 500, reserveBytes: 512_000, stepBytes: 4000, apartBytes: 100 },
   maxRequestBytes: 12_000,
@@ -82,7 +82,7 @@ export const filling: PlanOverrides = {
 };
 
 /** Like `filling`, but one member has half the space of the others. */
-export const oneSmaller: PlanOverrides = {
-  ...filling,
+export const oneSmallDiskPlan: PlanOverrides = {
+  ...fullDiskPlan,
   capacities: [2_050_000, 4_100_000, 4_100_000],
 };

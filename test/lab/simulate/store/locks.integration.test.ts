@@ -9,10 +9,10 @@ import { type Watch, WatchHub } from '../../../../src/store/server/watches/watch
 import { firstViolation, repeat } from './directed.ts';
 
 /** Simulates three members with only these kinds of steps, and returns the first violation. */
-const brokenWith = (...kinds: readonly StepKind[]): Promise<string> =>
+const firstViolationWith = (...kinds: readonly StepKind[]): Promise<string> =>
   firstViolation({ steps: repeat(40, ...kinds) });
 
-const ofLocks = (method: string): RegExp =>
+const lockViolationPattern = (method: string): RegExp =>
   RegExp(`^locks and elections .* v3\\w+pb.\\w+/${method} `);
 
 for (const [write, kind, method] of [
@@ -25,7 +25,7 @@ for (const [write, kind, method] of [
     t.mock.method(Locks.prototype, write, async function (this: Locks, ...all: unknown[]) {
       return (await real.apply(this, all)) - 1;
     });
-    assert.match(await brokenWith(kind), ofLocks(method));
+    assert.match(await firstViolationWith(kind), lockViolationPattern(method));
   });
 }
 
@@ -36,17 +36,23 @@ test('the store simulator detects an election leader that is returned with a wro
     return { kv, revision: kv ? kv.modRevision - 1 : revision };
   });
   assert.match(
-    await brokenWith('lead', 'askLeader'),
+    await firstViolationWith('lead', 'askLeader'),
     /^(locks|each response header).*Election\/Leader /,
   );
-  assert.match(await brokenWith('lead', 'observe'), /^locks and elections.* Observe /);
+  assert.match(await firstViolationWith('lead', 'observe'), /^locks and elections.* Observe /);
 });
 
 test('the store simulator detects a lock that two clients hold', async (t) => {
-  const { acquire: win } = Locks.prototype;
-  const hasty: typeof win = async function (this: Locks, name, lease, value, signal) {
+  const { acquire } = Locks.prototype;
+  const acquireWithoutWaiting: typeof acquire = async function (
+    this: Locks,
+    name,
+    lease,
+    value,
+    signal,
+  ) {
     const owner = (await this.first(name)).kv;
-    if (owner === undefined || lease === 0n) return win.call(this, name, lease, value, signal);
+    if (owner === undefined || lease === 0n) return acquire.call(this, name, lease, value, signal);
     const revision = owner.modRevision;
     return {
       key: owner.key,
@@ -56,15 +62,21 @@ test('the store simulator detects a lock that two clients hold', async (t) => {
       wonAt: (await this.first(name)).revision,
     };
   };
-  t.mock.method(Locks.prototype, 'acquire', hasty);
-  assert.match(await brokenWith('lock'), ofLocks('Lock'));
+  t.mock.method(Locks.prototype, 'acquire', acquireWithoutWaiting);
+  assert.match(await firstViolationWith('lock'), lockViolationPattern('Lock'));
 });
 
 test('the store simulator detects a lock that is granted after its key was deleted', async (t) => {
-  const { acquire: win } = Locks.prototype;
-  const careless: typeof win = async function (this: Locks, name, lease, value, signal) {
+  const { acquire } = Locks.prototype;
+  const acquireIgnoringExpiry: typeof acquire = async function (
+    this: Locks,
+    name,
+    lease,
+    value,
+    signal,
+  ) {
     try {
-      return await win.call(this, name, lease, value, signal);
+      return await acquire.call(this, name, lease, value, signal);
     } catch (error) {
       if (!/session is expired/.test(`${error}`)) throw error;
       // Nobody else holds the lock, so only the missing key makes the answer wrong.
@@ -74,8 +86,11 @@ test('the store simulator detects a lock that is granted after its key was delet
       return { key, lease, revision, enteredAt: revision, wonAt: revision };
     }
   };
-  t.mock.method(Locks.prototype, 'acquire', careless);
-  assert.match(await brokenWith('grant', 'lock', 'lock', 'delete'), ofLocks('Lock'));
+  t.mock.method(Locks.prototype, 'acquire', acquireIgnoringExpiry);
+  assert.match(
+    await firstViolationWith('grant', 'lock', 'lock', 'delete'),
+    lockViolationPattern('Lock'),
+  );
 });
 
 test('the store simulator detects a lock waiter that is never woken', async (t) => {
@@ -84,19 +99,19 @@ test('the store simulator detects a lock waiter that is never woken', async (t) 
     if (!watch.from.includes('/lock/')) add.call(this, watch);
   });
   assert.match(
-    await brokenWith('lock'),
+    await firstViolationWith('lock'),
     /^the cluster recovers after the faults: no response to .*Lock\/Lock/,
   );
 });
 
 test('the store simulator detects a lease TTL response with a stale revision', async (t) => {
   const { ask } = LeaseTimes.prototype;
-  const behind: typeof ask = function (this: LeaseTimes, isRenewal, id, answer, fail) {
+  const withStaleRevision: typeof ask = function (this: LeaseTimes, isRenewal, id, answer, fail) {
     ask.call(this, isRenewal, id, (time) => answer({ ...time, revision: time.revision - 1 }), fail);
   };
-  t.mock.method(LeaseTimes.prototype, 'ask', behind);
+  t.mock.method(LeaseTimes.prototype, 'ask', withStaleRevision);
   assert.match(
-    await brokenWith('inspect'),
+    await firstViolationWith('inspect'),
     /^(leases match|each response header has the correct revision).* Lease\//,
   );
 });

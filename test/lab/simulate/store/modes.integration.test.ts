@@ -6,15 +6,15 @@ import { simulatePlan, simulateStore } from '../../../../src/lab/simulate/store/
 import { allModes, type CoveragePoint } from '../../../../src/lab/simulate/store/world.ts';
 import {
   directedPlan,
-  filling,
-  healing,
-  oneSmaller,
+  fullDiskPlan,
+  oneSmallDiskPlan,
   type PlanOverrides,
   repeat,
+  selfRepairPlan,
 } from './directed.ts';
 
 /** Rare coverage points, each with a plan that reaches it. Add an entry if the random seeds below miss a point. */
-const rareModes: readonly (readonly [readonly CoveragePoint[], PlanOverrides])[] = [
+const rareCoveragePoints: readonly (readonly [readonly CoveragePoint[], PlanOverrides])[] = [
   [
     ['a member is out of service'],
     { transientFaults: [{ kind: 'a partition', target: 'follower', restarts: false }] },
@@ -80,16 +80,20 @@ const rareModes: readonly (readonly [readonly CoveragePoint[], PlanOverrides])[]
       'a member stays behind until keys are deleted',
       'a full leader hands over',
     ],
-    oneSmaller,
+    oneSmallDiskPlan,
   ],
-  [['keys are deleted in parts'], { ...filling, firstLevel: 0 }],
+  [['keys are deleted in parts'], { ...fullDiskPlan, firstLevel: 0 }],
   [
     ['little space causes a compaction'],
-    { ...filling, initialMembers: 1, flags: ['--auto-compaction-mode=space'] },
+    { ...fullDiskPlan, initialMembers: 1, flags: ['--auto-compaction-mode=space'] },
   ],
   [
     ['a deletion has no space for its copies'],
-    { ...filling, initialMembers: 1, thresholds: { ...filling.thresholds, deferredDeletions: 0 } },
+    {
+      ...fullDiskPlan,
+      initialMembers: 1,
+      thresholds: { ...fullDiskPlan.thresholds, deferredDeletions: 0 },
+    },
   ],
   [
     ['the member waits for space', 'a file system has a hidden limit', 'a merge loses its space'],
@@ -125,19 +129,24 @@ const rareModes: readonly (readonly [readonly CoveragePoint[], PlanOverrides])[]
   [['a user logs in'], { hasUsers: true, steps: ['setUpUsers', ...repeat(20, 'logIn')] }],
   [
     ['all members have healed', 'a crash interrupts a healing'],
-    { ...healing, victims: 'inTurn', steps: repeat(9, 'fill', 'corrupt') },
+    { ...selfRepairPlan, victims: 'inTurn', steps: repeat(9, 'fill', 'corrupt') },
   ],
   [
     ['a member has healed too often', 'deleted the quarantined files of earlier repairs'],
-    { ...healing, victims: 'same', steps: repeat(12, 'fill', 'corrupt') },
+    { ...selfRepairPlan, victims: 'same', steps: repeat(12, 'fill', 'corrupt') },
   ],
   [
     ['a member is damaged while it joins'],
-    { ...healing, victims: 'any', gapMs: 100, steps: ['addMember', ...repeat(8, 'corrupt')] },
+    {
+      ...selfRepairPlan,
+      victims: 'any',
+      gapMs: 100,
+      steps: ['addMember', ...repeat(8, 'corrupt')],
+    },
   ],
   [
     ['a damaged majority keeps its files'],
-    { ...healing, victims: 'majority', steps: repeat(3, 'corrupt') },
+    { ...selfRepairPlan, victims: 'majority', steps: repeat(3, 'corrupt') },
   ],
   [
     [
@@ -155,11 +164,11 @@ const rareModes: readonly (readonly [readonly CoveragePoint[], PlanOverrides])[]
   ],
 ];
 
-for (const [modes, direction] of rareModes)
+for (const [modes, overrides] of rareCoveragePoints)
   test(`a fixed store simulation plan reaches these coverage points: ${modes.join('; ')}`, async () => {
     let missed = modes;
     for (let variant = 1; missed.length > 0 && variant <= 30; variant++) {
-      const { violation, reached } = await simulatePlan(directedPlan(direction, variant));
+      const { violation, reached } = await simulatePlan(directedPlan(overrides, variant));
       assert.equal(violation, null, `variant ${variant}: ${JSON.stringify(violation)}`);
       missed = missed.filter((mode) => !reached.has(mode));
     }
@@ -167,7 +176,9 @@ for (const [modes, direction] of rareModes)
   });
 
 test('the first store simulation seeds match the model, and reach all common coverage points', async () => {
-  let missed = allModes.filter((mode) => !rareModes.some(([modes]) => modes.includes(mode)));
+  let missed = allModes.filter(
+    (mode) => !rareCoveragePoints.some(([modes]) => modes.includes(mode)),
+  );
   // Give up after 120 seeds, so that an unreachable coverage point fails the test instead of appearing to hang.
   for (let seed = 1; seed <= 20 || (missed.length > 0 && seed <= 120); seed++) {
     const { violation, reached } = await simulateStore(seed);

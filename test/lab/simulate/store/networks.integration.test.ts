@@ -16,8 +16,8 @@ import { directedPlan, firstViolation, type PlanOverrides } from './directed.ts'
 
 /** Three members without faults, connected by identical links. */
 function planWith(link: Partial<Link>, largeValueBytes = 30_000): PlanOverrides {
-  const whole = { roundTripMs: 0, bitsPerSecond: 1e8, loss: 0, ...link };
-  const links = new Map(['n1-n2', 'n1-n3', 'n2-n3'].map((name) => [name, whole]));
+  const fullLink = { roundTripMs: 0, bitsPerSecond: 1e8, loss: 0, ...link };
+  const links = new Map(['n1-n2', 'n1-n3', 'n2-n3'].map((name) => [name, fullLink]));
   return {
     thresholds: { segmentBytes: 100_000, memtableBytes: 60_000 },
     network: { links, electionMs: 0 },
@@ -27,10 +27,10 @@ function planWith(link: Partial<Link>, largeValueBytes = 30_000): PlanOverrides 
 
 test('the store makes progress with a 600 ms round trip, 1 Mbit/s and 2 % packet loss', async () => {
   const plan = planWith({ roundTripMs: 600, bitsPerSecond: 1e6, loss: 0.02 }, 300_000);
-  const { violation, trace: story, reached } = await simulatePlan(directedPlan(plan));
+  const { violation, trace, reached } = await simulatePlan(directedPlan(plan));
   assert.equal(violation, null);
   assert.match(
-    story[0] ?? '',
+    trace[0] ?? '',
     /n1-n2, n1-n3, n2-n3: 600 ms round-trip time, 1 Mbit\/s, 2% packet loss/,
   );
   assert.ok(reached.has('a packet is lost') && reached.has('a leader is replaced in time'));

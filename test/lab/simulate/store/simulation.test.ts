@@ -12,7 +12,7 @@ import { allModes } from '../../../../src/lab/simulate/store/world.ts';
 import { Sizes } from '../../../../src/store/mvcc/sizes.ts';
 import { repositoryFile, run } from '../../../support/process.ts';
 import { integrationTest } from '../../../support/tiers.ts';
-import { directedPlan, healing, type PlanOverrides, repeat } from './directed.ts';
+import { directedPlan, type PlanOverrides, repeat, selfRepairPlan } from './directed.ts';
 
 const simulate = (...flags: string[]) =>
   run(repositoryFile('bin/raftwright'), ['simulate', '--store', ...flags]);
@@ -22,9 +22,9 @@ test('every response matches the model in store simulation seed 1', async () => 
 });
 
 /** Runs variants of a plan until one uses the given exemption, and asserts that none has a violation. */
-async function needs(exemption: Exemption, direction: PlanOverrides): Promise<void> {
+async function assertUsesExemption(exemption: Exemption, overrides: PlanOverrides): Promise<void> {
   for (let variant = 1; variant <= 100; variant++) {
-    const { violation, excused } = await simulatePlan(directedPlan(direction, variant));
+    const { violation, excused } = await simulatePlan(directedPlan(overrides, variant));
     assert.equal(violation, null, `variant ${variant}: ${JSON.stringify(violation)}`);
     if (excused.has(exemption)) return;
   }
@@ -34,8 +34,8 @@ async function needs(exemption: Exemption, direction: PlanOverrides): Promise<vo
 integrationTest(
   'a member whose keys have diverged repairs itself once all added members have started',
   () =>
-    needs('absentMember', {
-      ...healing,
+    assertUsesExemption('absentMember', {
+      ...selfRepairPlan,
       victims: 'any',
       comparesHashes: true,
       flags: ['--rejoin', '--corrupt-check-time=500ms'],
@@ -60,16 +60,21 @@ integrationTest(
       });
     });
     const steps = ['addMember' as const, ...repeat(3, 'corrupt')];
-    return needs('unknownDirectory', { ...healing, victims: 'any', steps, gapMs: 200 });
+    return assertUsesExemption('unknownDirectory', {
+      ...selfRepairPlan,
+      victims: 'any',
+      steps,
+      gapMs: 200,
+    });
   },
 );
 
 integrationTest('a store simulation seed gives the same trace in another process', async () => {
   for (const seed of [2, 3]) {
-    const { trace: story } = await simulateStore(seed);
+    const { trace } = await simulateStore(seed);
     const { status, stdout } = await simulate('--seed', String(seed));
     assert.equal(status, 0);
-    assert.ok(story.length > 100 && stdout.startsWith(story.join('\n')), `seed ${seed}`);
+    assert.ok(trace.length > 100 && stdout.startsWith(trace.join('\n')), `seed ${seed}`);
   }
 });
 

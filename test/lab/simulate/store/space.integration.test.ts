@@ -6,13 +6,19 @@ import { LifeCycle } from '../../../../src/startup/life-cycle.ts';
 import { Keyspace } from '../../../../src/store/mvcc/keyspace.ts';
 import { SpaceReports, verdicts } from '../../../../src/store/server/space/reports.ts';
 import { Volume } from '../../../../src/store/server/space/volume.ts';
-import { filling, firstViolation, oneSmaller, type PlanOverrides, repeat } from './directed.ts';
+import {
+  firstViolation,
+  fullDiskPlan,
+  oneSmallDiskPlan,
+  type PlanOverrides,
+  repeat,
+} from './directed.ts';
 
-const alone: PlanOverrides = { ...filling, initialMembers: 1 };
+const singleMemberPlan: PlanOverrides = { ...fullDiskPlan, initialMembers: 1 };
 
 test('the store simulator detects a member that keeps accepting writes until its disk is full', async (t) => {
   t.mock.method(SpaceReports.prototype, 'ask', () => verdicts.pass);
-  assert.match(await firstViolation(alone, 5), /^a member does not fill its disk/);
+  assert.match(await firstViolation(singleMemberPlan, 5), /^a member does not fill its disk/);
 });
 
 test('the store simulator detects a member that exits on ENOSPC', async (t) => {
@@ -29,49 +35,52 @@ test('the store simulator detects a member that exits on ENOSPC', async (t) => {
     'freeOrAwaitSpace',
     () => new Promise(() => exit(new Error('ENOSPC'))),
   );
-  const direction: PlanOverrides = {
+  const overrides: PlanOverrides = {
     initialMembers: 1,
     steps: repeat(10, 'breakDisk', 'fill', 'fill'),
   };
-  assert.match(await firstViolation(direction, 30), /^no member exits for lack of space/);
+  assert.match(await firstViolation(overrides, 30), /^no member exits for lack of space/);
 });
 
 test('the store simulator detects NOSPACE on a disk with enough free space', async (t) => {
   const { availableBytesFor } = Volume.prototype;
-  const timid: typeof availableBytesFor = function (this: Volume, work) {
+  const underreporting: typeof availableBytesFor = function (this: Volume, work) {
     return availableBytesFor.call(this, work) - (work === 'puts' ? this.totalBytes / 4 : 0);
   };
-  t.mock.method(Volume.prototype, 'availableBytesFor', timid);
-  assert.match(await firstViolation(alone, 5), /^NOSPACE is returned only when space is short/);
+  t.mock.method(Volume.prototype, 'availableBytesFor', underreporting);
+  assert.match(
+    await firstViolation(singleMemberPlan, 5),
+    /^NOSPACE is returned only when space is short/,
+  );
 });
 
 test('the store simulator detects puts being rejected when only one member has a full disk', async (t) => {
-  const ofAll: SpaceReports['ofQuorum'] = function (this: SpaceReports, valueIn) {
+  const minOfAllMembers: SpaceReports['ofQuorum'] = function (this: SpaceReports, valueIn) {
     return Math.min(...Array.from(this.known.values(), valueIn));
   };
-  t.mock.method(SpaceReports.prototype, 'ofQuorum', ofAll);
+  t.mock.method(SpaceReports.prototype, 'ofQuorum', minOfAllMembers);
   // Delay the flood, because members count as faulty for a few seconds after starting, which would excuse NOSPACE.
-  const direction: PlanOverrides = { ...oneSmaller, steps: ['put', 'flood'], gapMs: 6000 };
-  assert.match(await firstViolation(direction, 5), /^a faulty minority never blocks the majority/);
+  const overrides: PlanOverrides = { ...oneSmallDiskPlan, steps: ['put', 'flood'], gapMs: 6000 };
+  assert.match(await firstViolation(overrides, 5), /^a faulty minority never blocks the majority/);
 });
 
 test('the store simulator detects a write size estimate that ignores the data copied at feature level 0', async (t) => {
-  const direction: PlanOverrides = {
+  const overrides: PlanOverrides = {
     firstLevel: 0,
     steps: repeat(5, 'fill'),
     sizeCheckedWrites: 20,
   };
-  assert.equal(await firstViolation(direction, 2), 'nothing');
+  assert.equal(await firstViolation(overrides, 2), 'nothing');
   t.mock.getter(Keyspace.prototype, 'copyBytes', () => 0);
-  assert.match(await firstViolation(direction, 5), /^a write uses no more space than was reserved/);
+  assert.match(await firstViolation(overrides, 5), /^a write uses no more space than was reserved/);
 });
 
 test('simulated members recover from failing and full disks', async () => {
-  const direction = {
+  const overrides = {
     gapMs: 150,
     flags: ['--snapshot-count=10'],
     thresholds: { memtableBytes: 4000 },
     steps: repeat(12, 'fill', 'transact', 'breakDisk'),
   };
-  assert.equal(await firstViolation(direction, 25), 'nothing');
+  assert.equal(await firstViolation(overrides, 25), 'nothing');
 });

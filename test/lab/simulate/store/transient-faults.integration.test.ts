@@ -17,39 +17,45 @@ import { isDeep } from '../../../support/tiers.ts';
 import { firstViolation, type PlanOverrides, repeat } from './directed.ts';
 
 /** Injects the fault into a three-member cluster, with several timings, and returns the first violation. */
-function brokenWith(fault: TransientFault, timings = isDeep ? 10 : 1): Promise<string> {
-  const direction: PlanOverrides = {
+function firstViolationWith(fault: TransientFault, timings = isDeep ? 10 : 1): Promise<string> {
+  const overrides: PlanOverrides = {
     thresholds: { memtableBytes: 4000, cacheBytes: 0 },
     flags: ['--rejoin', '--snapshot-count=30'],
     steps: repeat(5, 'fill'),
     transientFaults: [fault],
   };
-  return firstViolation(direction, timings);
+  return firstViolation(overrides, timings);
 }
 
 for (const kind of Object.keys(faults) as FaultKind[])
   for (const target of ['leader', 'follower', 'learner', 'all'] as const)
     test(`the store recovers from ${kind}, with and without restarts (target: ${target})`, async () => {
       for (const restarts of [false, true])
-        assert.equal(await brokenWith({ kind, target, restarts }), 'nothing');
+        assert.equal(await firstViolationWith({ kind, target, restarts }), 'nothing');
     });
 
 for (const target of ['leader', 'follower'] as const)
   test(`the store recovers after a ${target} is partitioned`, async () => {
-    assert.equal(await brokenWith({ kind: 'a partition', target, restarts: false }), 'nothing');
+    assert.equal(
+      await firstViolationWith({ kind: 'a partition', target, restarts: false }),
+      'nothing',
+    );
   });
 
 for (const kind of ['a full disk', 'a frozen disk', 'a partition'] as const)
   test(`the store simulator detects a follower that leaves its clients hanging during ${kind}`, async (t) => {
     t.mock.method(StallDetector.prototype, 'poll', () => {});
     const fault = { kind, target: 'follower', restarts: false } as const;
-    assert.match(await brokenWith(fault, 30), /^a member that cannot serve returns an error/);
+    assert.match(
+      await firstViolationWith(fault, 30),
+      /^a member that cannot serve returns an error/,
+    );
   });
 
 test('the store simulator detects members that all stop serving when every disk is slow', async (t) => {
   t.mock.method(StallDetector.prototype, 'receive', () => {});
   const fault = { kind: 'a slow disk', target: 'all', restarts: true } as const;
-  assert.match(await brokenWith(fault, 30), /^a shared fault leaves members in service/);
+  assert.match(await firstViolationWith(fault, 30), /^a shared fault leaves members in service/);
 });
 
 const kind = 'a rolling replacement';
@@ -58,24 +64,27 @@ for (const keepsDisks of [true, false])
   for (const keepsAddresses of [true, false])
     test(`the store survives a rolling replacement of all members, with ${keepsDisks ? 'their' : 'empty'} disks and ${keepsAddresses ? 'their' : 'new'} addresses`, async () => {
       for (const isGraceful of [true, false])
-        assert.equal(await brokenWith({ kind, isGraceful, keepsDisks, keepsAddresses }), 'nothing');
+        assert.equal(
+          await firstViolationWith({ kind, isGraceful, keepsDisks, keepsAddresses }),
+          'nothing',
+        );
     });
 
 test('the store simulator detects a rejoining member that reports ready before it is a voter', async (t) => {
   t.mock.method(Health.prototype, 'whenReady', async () => {});
   const fault = { kind, isGraceful: true, keepsDisks: false, keepsAddresses: true } as const;
-  assert.match(await brokenWith(fault, 30), /^a rolling replacement keeps the majority/);
+  assert.match(await firstViolationWith(fault, 30), /^a rolling replacement keeps the majority/);
 });
 
 test('the store simulator detects a health problem that is still reported after its cause has ended', async (t) => {
   const { set } = Problems.prototype;
-  const neverEnding: typeof set = function (this: Problems, key, problem) {
+  const setWithoutClearing: typeof set = function (this: Problems, key, problem) {
     if (problem !== null) set.call(this, key, problem);
   };
-  t.mock.method(Problems.prototype, 'set', neverEnding);
+  t.mock.method(Problems.prototype, 'set', setWithoutClearing);
   const fault = { kind: 'a frozen disk', target: 'follower', restarts: false } as const;
   assert.match(
-    await brokenWith(fault, 30),
+    await firstViolationWith(fault, 30),
     /^the cluster recovers fully from a transient fault: .* slow/,
   );
 });
@@ -86,7 +95,10 @@ test('the store simulator detects leadership transfers between equally slow memb
     this.isBehindMajority = this.slownessCause !== null;
   });
   const fault = { kind: 'a slow disk', target: 'all', restarts: false } as const;
-  assert.match(await brokenWith(fault, 30), /^a fault on all members causes no election storm/);
+  assert.match(
+    await firstViolationWith(fault, 30),
+    /^a fault on all members causes no election storm/,
+  );
 });
 
 test("the store simulator detects a learner's fault that blocks the voters", async (t) => {
@@ -96,5 +108,5 @@ test("the store simulator detects a learner's fault that blocks the voters", asy
     return () => {};
   });
   const fault = { kind: 'a frozen disk', target: 'learner', restarts: false } as const;
-  assert.match(await brokenWith(fault, 30), /^a faulty minority never blocks the majority/);
+  assert.match(await firstViolationWith(fault, 30), /^a faulty minority never blocks the majority/);
 });

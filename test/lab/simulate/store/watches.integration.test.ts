@@ -5,14 +5,14 @@ import { test } from 'node:test';
 import { RetainedHistory } from '../../../../src/store/server/watches/retained-history.ts';
 import { firstViolation, type PlanOverrides } from './directed.ts';
 
-const stranding: PlanOverrides = {
+const stalledWatchPlan: PlanOverrides = {
   strandsWatches: true,
   flags: ['--snapshot-count=10'],
   thresholds: { unreadBytes: 1000 },
 };
 
 test('a stalled watch does not block other watches after a snapshot is installed', async () => {
-  assert.equal(await firstViolation(stranding, 3), 'nothing');
+  assert.equal(await firstViolation(stalledWatchPlan, 3), 'nothing');
 });
 
 test('the store simulator detects outdated watch history that is kept after a snapshot is installed', async (t) => {
@@ -25,7 +25,7 @@ test('the store simulator detects outdated watch history that is kept after a sn
     },
   );
   assert.match(
-    await firstViolation(stranding, 10),
+    await firstViolation(stalledWatchPlan, 10),
     /^the cluster makes progress: a watch that shares its member/,
   );
 });

@@ -2,9 +2,9 @@
 
 import { test } from 'node:test';
 import { mistakes } from './mistakes/index.ts';
-import { assertBlamed } from './verdict.ts';
+import { assertReportsRule } from './verdict.ts';
 
 for (const mistake of mistakes.filter(({ stage }) => stage > 11)) {
   const { stage, rule, name } = mistake;
-  test(`course stage ${stage} reports ${rule} if ${name}`, () => assertBlamed(mistake));
+  test(`course stage ${stage} reports ${rule} if ${name}`, () => assertReportsRule(mistake));
 }

@@ -4,19 +4,19 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import * as rules from '../../../../src/lab/teach/course/stages/rules/index.ts';
 import { mistakes } from './mistakes/index.ts';
-import { assertBlamed } from './verdict.ts';
+import { assertReportsRule } from './verdict.ts';
 
 for (const mistake of mistakes.filter(({ stage }) => stage <= 11)) {
   const { stage, rule, name } = mistake;
-  test(`course stage ${stage} reports ${rule} if ${name}`, () => assertBlamed(mistake));
+  test(`course stage ${stage} reports ${rule} if ${name}`, () => assertReportsRule(mistake));
 }
 
 test('each grader rule for single-node tests is triggered by a seeded mistake in the stage that introduces the rule', () => {
-  const unbroken = Object.values(rules).filter(
+  const uncovered = Object.values(rules).filter(
     ({ name, stage }) => !mistakes.some((it) => it.rule === name && it.stage === stage),
   );
   assert.deepEqual(
-    unbroken.map(({ name }) => name),
+    uncovered.map(({ name }) => name),
     [],
   );
 });

@@ -14,11 +14,11 @@ import {
 import { isCommand, resultOf } from '../../../../src/lab/teach/course/stages/fixture/store.ts';
 import { programFrom } from './short-raft.ts';
 
-export function byThePages(lastPage: number): Program {
-  return programFrom((wire) => new Learner(wire, lastPage));
+export function solutionUpToPage(lastPage: number): Program {
+  return programFrom((wire) => new PartialSolution(wire, lastPage));
 }
 
-class Learner implements Node {
+class PartialSolution implements Node {
   term = 0;
   votedFor: string | null = null;
   log: Entry[] = [];
@@ -48,15 +48,15 @@ class Learner implements Node {
     const { src, body } = message;
     if (this.page >= 1 && isCommand(body)) return this.onCommand(message);
     if (this.page < 2) return;
-    if (Number(body['term']) > this.term) this.enter(Number(body['term']), null);
+    if (Number(body['term']) > this.term) this.enterTerm(Number(body['term']), null);
     if (is(body, 'RequestVote')) {
-      const voteGranted = this.vote(body);
+      const voteGranted = this.handleVoteRequest(body);
       this.wire.reply(message, { type: 'RequestVoteResult', term: this.term, voteGranted });
     } else if (is(body, 'RequestVoteResult')) {
-      if (body.voteGranted && body.term === this.term) this.count(src);
+      if (body.voteGranted && body.term === this.term) this.countVote(src);
     } else if (is(body, 'AppendEntries')) {
       if (this.page < 4) return;
-      const success = this.follow(body);
+      const success = this.handleAppendEntries(body);
       this.wire.reply(message, { type: 'AppendEntriesResult', term: this.term, success });
     } else if (is(body, 'AppendEntriesResult')) {
       if (this.page >= 5) this.onResult(src, body);
@@ -72,7 +72,7 @@ class Learner implements Node {
     if (this.page < 3 || now < this.deadline) return;
     if (this.role === 'leader' && this.page >= 4) return this.sendHeartbeats();
     if (this.role === 'leader') return;
-    this.enter(this.term + 1, this.wire.id);
+    this.enterTerm(this.term + 1, this.wire.id);
     this.role = 'candidate';
     this.voters = new Set();
     this.restartTimer();
@@ -85,15 +85,15 @@ class Learner implements Node {
         lastLogTerm: this.termAt(this.log.length),
       });
     }
-    this.count(this.wire.id);
+    this.countVote(this.wire.id);
   }
 
   termAt(index: number): number {
     return index === 0 ? 0 : (this.log[index - 1]?.term ?? -1);
   }
 
-  isMajority(count: number): boolean {
-    return 2 * count > this.wire.peers.length + 1;
+  isMajority(countVote: number): boolean {
+    return 2 * countVote > this.wire.peers.length + 1;
   }
 
   restartTimer(): void {
@@ -105,13 +105,18 @@ class Learner implements Node {
     this.wire.save({ term: this.term, votedFor: this.votedFor, log: this.log });
   }
 
-  enter(term: number, votedFor: string | null): void {
+  enterTerm(term: number, votedFor: string | null): void {
     if (this.role === 'leader' && this.page >= 4) this.restartTimer();
     Object.assign(this, { term, votedFor, role: 'follower', leader: null });
     this.save();
   }
 
-  vote({ term, candidateId, lastLogIndex, lastLogTerm }: BodyOf<'RequestVote'>): boolean {
+  handleVoteRequest({
+    term,
+    candidateId,
+    lastLogIndex,
+    lastLogTerm,
+  }: BodyOf<'RequestVote'>): boolean {
     if (term < this.term || (this.votedFor ?? candidateId) !== candidateId) return false;
     const { length } = this.log;
     if (this.page >= 7 && (lastLogTerm - this.termAt(length) || lastLogIndex - length) < 0) {
@@ -123,7 +128,7 @@ class Learner implements Node {
     return true;
   }
 
-  count(voter: string): void {
+  countVote(voter: string): void {
     if (this.role !== 'candidate' || !this.isMajority(this.voters.add(voter).size)) return;
     this.role = 'leader';
     const next = this.log.length + 1;
@@ -147,7 +152,7 @@ class Learner implements Node {
     }
   }
 
-  follow(request: BodyOf<'AppendEntries'>): boolean {
+  handleAppendEntries(request: BodyOf<'AppendEntries'>): boolean {
     const { term, leaderId, prevLogIndex, prevLogTerm, entries, leaderCommit } = request;
     if (term < this.term) return false;
     this.role = 'follower';

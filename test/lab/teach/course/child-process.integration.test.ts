@@ -44,7 +44,7 @@ test('the grader pipelines messages to a slow process, and attributes output to 
   await node.stop();
 });
 
-const atOnce: readonly (readonly [string, string, RegExp])[] = [
+const immediateFailures: readonly (readonly [string, string, RegExp])[] = [
   ['a crash', 'echo boom >&2; exit 3', /status 3[\s\S]*stderr:\n {2}boom/],
   ['a crash whose child process keeps the pipes open', 'sleep 9999 & exit 1', /status 1/],
   ['a flood of messages', `yes '${save}'`, /more than 10000 messages/],
@@ -54,9 +54,9 @@ const atOnce: readonly (readonly [string, string, RegExp])[] = [
   ['a wrong sync_ok', `echo '${syncOk(2)}'`, /one sync_ok for each sync/],
 ];
 
-for (const [name, script, said] of atOnce) {
+for (const [name, script, expectedError] of immediateFailures) {
   test(`the grader reports ${name} without waiting for the hang timeout`, async () => {
-    await assert.rejects(start(script).node.deliver([init]), said);
+    await assert.rejects(start(script).node.deliver([init]), expectedError);
   });
 }
 
@@ -82,17 +82,17 @@ const hangs: readonly (readonly [string, string, number, RegExp])[] = [
   ['a busy loop', 'while :; do :; done', 34, /infinite loop/],
 ];
 
-for (const [name, script, seconds, said] of hangs) {
+for (const [name, script, seconds, expectedError] of hangs) {
   test(`the grader diagnoses ${name} after the hang timeout`, async () => {
     const { node, clock } = start(script);
     const delivered = node.deliver([init]);
     while (clock.runNext(seconds * 1000));
-    await assert.rejects(delivered, said);
+    await assert.rejects(delivered, expectedError);
   });
 }
 
 test('the grader distinguishes a node that uses wall-clock time from an idle node', async () => {
-  const judge = async (readsClock: boolean) => {
+  const detect = async (readsClock: boolean) => {
     const clock = new VirtualClock();
     const program: Program = {
       start: () => ({
@@ -104,8 +104,8 @@ test('the grader distinguishes a node that uses wall-clock time from an idle nod
     await clock.advance(2000);
     return (await found)?.rule.name;
   };
-  assert.equal(await judge(true), 'time-is-a-message');
-  assert.equal(await judge(false), undefined);
+  assert.equal(await detect(true), 'time-is-a-message');
+  assert.equal(await detect(false), undefined);
 });
 
 test('the grader spawns a spare process, uses it for the next node, and kills it on stop', async () => {

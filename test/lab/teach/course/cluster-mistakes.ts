@@ -8,9 +8,9 @@ import { withSnapshots } from './extras.ts';
 import { mistakes } from './mistakes/index.ts';
 import { type Replacement, shortRaft } from './short-raft.ts';
 
-type Wrong = readonly [rule: string, mistake: Replacement];
+type SeededMistake = readonly [rule: string, mistake: Replacement];
 
-export const wrongInCluster: readonly Wrong[] = [
+export const clusterMistakes: readonly SeededMistake[] = [
   ['no-second-vote', ['this.wire.save({ votedFor: this.votedFor });', '']],
   ['term-never-falls', ['currentTerm: this.currentTerm, votedFor', 'votedFor']],
   ['election-safety', ['count > (this.wire.peers.length + 1) / 2', 'count >= 2']],
@@ -25,10 +25,13 @@ export const wrongInCluster: readonly Wrong[] = [
   ['keep-running', ['this.log.length = index - 1;', 'this.log.length = index - 2;']],
 ];
 
-const keeping = (pairs: string): Replacement => ['data: [...this.store] }', `data: ${pairs} }`];
+const withSnapshotData = (pairs: string): Replacement => [
+  'data: [...this.store] }',
+  `data: ${pairs} }`,
+];
 
 /** Seeded snapshot bugs, as source patches that are applied on top of `withSnapshots`. */
-export const wrongWithSnapshots: { readonly [name: string]: Wrong } = {
+export const snapshotMistakes: { readonly [name: string]: SeededMistake } = {
   'the vote check ignores compacted entries': [
     'leader-completeness',
     ['lastLogIndex >= this.log.length', 'lastLogIndex >= this.log.entries.length'],
@@ -43,11 +46,11 @@ export const wrongWithSnapshots: { readonly [name: string]: Wrong } = {
   ],
   'the keys 1 and "1" merge': [
     'linearizability',
-    keeping(`[...this.store].map(([key, value]) => [key.replaceAll('"', ''), value])`),
+    withSnapshotData(`[...this.store].map(([key, value]) => [key.replaceAll('"', ''), value])`),
   ],
   'a snapshot omits null values': [
     'linearizability',
-    keeping('[...this.store].filter(([, value]) => value !== null)'),
+    withSnapshotData('[...this.store].filter(([, value]) => value !== null)'),
   ],
   'a restart loses the key-value map': [
     'linearizability',
@@ -65,8 +68,8 @@ export const wrongWithSnapshots: { readonly [name: string]: Wrong } = {
  */
 export async function clusterFailures(): Promise<Failure[]> {
   const programs = [
-    ...wrongInCluster.map(([, mistake]) => [mistake]),
-    ...Object.values(wrongWithSnapshots).map(([, mistake]) => [...withSnapshots, mistake]),
+    ...clusterMistakes.map(([, mistake]) => [mistake]),
+    ...Object.values(snapshotMistakes).map(([, mistake]) => [...withSnapshots, mistake]),
     ...(isDeep ? mistakes.map(({ replacements }) => replacements) : []),
   ];
   const failures: Failure[] = [];

@@ -9,7 +9,7 @@ import {
 } from '../../../../src/lab/teach/course/cluster/stage.ts';
 import { failureText } from '../../../../src/lab/teach/course/failure-text.ts';
 import { deepUnless, isDeep } from '../../../support/tiers.ts';
-import { clusterFailures, wrongInCluster, wrongWithSnapshots } from './cluster-mistakes.ts';
+import { clusterFailures, clusterMistakes, snapshotMistakes } from './cluster-mistakes.ts';
 import { snapshotVariants, withPreVote, withSnapshots } from './extras.ts';
 import { type Replacement, shortRaft } from './short-raft.ts';
 
@@ -17,7 +17,7 @@ const timeout = 'electionTimeoutMs * (1 + this.wire.random())';
 
 const voteAgain: Replacement = ['!isFree || ', ''];
 
-for (const [rule, mistake] of wrongInCluster) {
+for (const [rule, mistake] of clusterMistakes) {
   const isSlow = !/^(log-matching|linearizability|keep-running)$/.test(rule);
   deepUnless(!isSlow)(
     `stage 12 reports a violation of ${rule} with a short, reproducible trace`,
@@ -31,16 +31,16 @@ for (const [rule, mistake] of wrongInCluster) {
 }
 
 test('stage 12 reports a failure as not reproducible if the program ignores its seed', async () => {
-  const ownChance: Replacement[] = [
+  const unseededRandomness: Replacement[] = [
     ['const heartbeatMs', 'let draws = 0;\nconst heartbeatMs'],
     [timeout, '300 + ((++draws * 137) % 293)'],
   ];
-  const failure = await wholeCluster().check(shortRaft([voteAgain, ...ownChance]));
+  const failure = await wholeCluster().check(shortRaft([voteAgain, ...unseededRandomness]));
   assert.equal(failure?.violation.rule.name, 'no-second-vote');
   assert.match(failure.situation, /not reproducible/);
 });
 
-for (const [name, [rule, mistake]] of Object.entries(wrongWithSnapshots)) {
+for (const [name, [rule, mistake]] of Object.entries(snapshotMistakes)) {
   deepUnless(/merge|second/.test(name))(
     `the cluster test with compaction reports ${rule} if ${name}`,
     async () => {
@@ -80,9 +80,13 @@ const inOrderOnly: readonly Replacement[] = [
   ],
 ];
 
-const rightSnapshots = { 'one message': [], 'chunks in order': inOrderOnly, ...snapshotVariants };
+const correctSnapshotVariants = {
+  'one message': [],
+  'chunks in order': inOrderOnly,
+  ...snapshotVariants,
+};
 
-for (const [name, design] of Object.entries(rightSnapshots)) {
+for (const [name, design] of Object.entries(correctSnapshotVariants)) {
   test(`a correct Raft with snapshots and pre-vote passes the cluster test with compaction: ${name}`, async () => {
     const program = shortRaft([...withSnapshots, ...withPreVote, ...design]);
     const seeds = { from: 2, to: isDeep ? 30 : 3 };
@@ -92,7 +96,7 @@ for (const [name, design] of Object.entries(rightSnapshots)) {
 }
 
 /** Patterns in a violation message, each with the pattern of the trace step that must accompany it. */
-const names: readonly (readonly [RegExp, (...parts: string[]) => string])[] = [
+const mentionPatterns: readonly (readonly [RegExp, (...parts: string[]) => string])[] = [
   [/the (read|write|cas) of (c\d+)/g, (type, client) => `${client} → n\\d +${type} `],
   [/the answer to the \w+ of (c\d+)/g, (client) => `→ ${client} `],
   [/(?:for|the last request, from) (c\d+)/g, (client) => `${client} → `],
@@ -122,18 +126,18 @@ function entry(index: string, term: string): string {
 }
 
 test('the printed failure trace includes every request, entry and message that the violation mentions', async () => {
-  const showing = { columns: 10_000, hints: 0, rerunCommand: '', diagram: null };
+  const displayOptions = { columns: 10_000, hints: 0, rerunCommand: '', diagram: null };
   let checked = 0;
   for (const failure of await clusterFailures()) {
-    const text = failureText(wholeCluster(), failure, showing);
+    const text = failureText(wholeCluster(), failure, displayOptions);
     const steps = text.split('\n').filter((line) => /^ *\d+ ms /.test(line));
     assert.equal(steps.length, failure.trace.length, text);
-    for (const [name, stepOf] of names) {
-      for (const [words, ...parts] of failure.violation.message.matchAll(name)) {
+    for (const [name, stepOf] of mentionPatterns) {
+      for (const [mention, ...parts] of failure.violation.message.matchAll(name)) {
         const step = new RegExp(stepOf(...parts));
         assert.ok(
           steps.some((it) => step.test(it)),
-          `no step shows "${words}":\n${text}`,
+          `no step shows "${mention}":\n${text}`,
         );
         checked += 1;
       }

@@ -46,17 +46,21 @@ test('the failure diagram orders node lanes numerically', () => {
 });
 
 /** Parses a node's role and term from a row's text: `leader 3`, `down`, or `? 3` if only the term is known. */
-function said({ step, columns: [, route, what] }: Row, node: string): string | null {
+function revealedState({ step, columns: [, route, what] }: Row, node: string): string | null {
   if (step === null) return null;
   if (what === `the grader crashes ${node}`) return 'down';
   if (what.startsWith(`${node} restarts`)) return 'starts';
-  const led = new RegExp(`${node}(?: now|, which)? leads term (\\d+)`).exec(what);
-  if (led !== null) return `leader ${led[1]}`;
+  const leaderMatch = new RegExp(`${node}(?: now|, which)? leads term (\\d+)`).exec(what);
+  if (leaderMatch !== null) return `leader ${leaderMatch[1]}`;
   const [, type, term] = /^([A-Z]\w+) .*?\bterm=(\d+)/.exec(what) ?? [];
-  const isYes = /(success|voteGranted)=true/.test(what);
-  if (type === undefined || !route.startsWith(`${node} `) || (type === 'PreVoteResult' && isYes))
+  const isSuccess = /(success|voteGranted)=true/.test(what);
+  if (
+    type === undefined ||
+    !route.startsWith(`${node} `) ||
+    (type === 'PreVoteResult' && isSuccess)
+  )
     return null;
-  if (type.endsWith('Result')) return `${isYes ? 'follower' : '?'} ${term}`;
+  if (type.endsWith('Result')) return `${isSuccess ? 'follower' : '?'} ${term}`;
   return `${{ RequestVote: 'candidate', PreVote: 'pre-candidate' }[type] ?? 'leader'} ${term}`;
 }
 
@@ -64,19 +68,22 @@ test('the failure diagram draws only roles and terms that the trace reveals', ()
   for (const failure of failures) {
     const rows = rowsOf(failure);
     for (const node of lanesOf(failure)) {
-      const sayings = rows.map((row) => said(row, node));
+      const revealedStates = rows.map((row) => revealedState(row, node));
       for (const [at, { bars }] of rows.entries()) {
         const drawn = bars
           .filter(({ lane }) => lane === node)
           .map(({ role, term }) => `${role ?? '?'} ${term ?? ''}`.trim());
-        const why = `${node} in row ${at + 1}:\n${textOf(rows)}`;
-        const here = sayings[at];
-        if (here && !here.startsWith('?')) assert.deepEqual(drawn, [here], why);
-        for (const standing of drawn) {
+        const context = `${node} in row ${at + 1}:\n${textOf(rows)}`;
+        const here = revealedStates[at];
+        if (here && !here.startsWith('?')) assert.deepEqual(drawn, [here], context);
+        for (const drawnState of drawn) {
           const agrees = (it: string | null | undefined): boolean =>
-            it === standing || it === standing.replace(/^\S+/, '?');
-          assert.ok(agrees(sayings.slice(0, at + 1).findLast(Boolean)), why);
-          assert.ok(standing === 'down' || agrees(sayings.slice(at).find(Boolean)), why);
+            it === drawnState || it === drawnState.replace(/^\S+/, '?');
+          assert.ok(agrees(revealedStates.slice(0, at + 1).findLast(Boolean)), context);
+          assert.ok(
+            drawnState === 'down' || agrees(revealedStates.slice(at).find(Boolean)),
+            context,
+          );
         }
       }
     }
@@ -84,7 +91,7 @@ test('the failure diagram draws only roles and terms that the trace reveals', ()
 });
 
 test("the failure diagram draws each lane's messages in chronological order", () => {
-  let late = 0;
+  let delayedCount = 0;
   for (const failure of failures) {
     const rows = rowsOf(failure);
     const times = new Map<string, number>();
@@ -96,18 +103,18 @@ test("the failure diagram draws each lane's messages in chronological order", ()
       times.set(lane, ms);
     };
     for (const { step, columns, arrow } of rows) {
-      const happening = failure.trace[(step ?? 0) - 1];
+      const event = failure.trace[(step ?? 0) - 1];
       if (arrow?.status === 'arrives') {
         touch(arrow.to, Number.parseInt(columns[0], 10));
-        late += 1;
+        delayedCount += 1;
       }
-      if (arrow === null || happening?.kind !== 'message') continue;
+      if (arrow === null || event?.kind !== 'message') continue;
       assert.equal(arrow.status === 'lost', columns[2].endsWith('(lost)'));
-      if (arrow.from.startsWith('n')) touch(arrow.from, happening.atMs);
-      if (arrow.status === 'delivered') touch(arrow.to, Number(happening.arrivesMs));
+      if (arrow.from.startsWith('n')) touch(arrow.from, event.atMs);
+      if (arrow.status === 'delivered') touch(arrow.to, Number(event.arrivesMs));
     }
   }
-  assert.ok(late > 0);
+  assert.ok(delayedCount > 0);
 });
 
 /** Finds overlapping text. It skips the cluster view, whose event list scrolls behind other text. */

@@ -2,7 +2,7 @@
  * The sentences under "What to build" that state no requirement: headings, reasons, permissions and advice. Each is
  * quoted in full, so that a requirement cannot be added to it unnoticed.
  */
-export const remarks: readonly string[] = [
+export const nonRequirements: readonly string[] = [
   'As leader:',
   'As follower:',
 

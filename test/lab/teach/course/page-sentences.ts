@@ -4,9 +4,9 @@ import { readFileSync } from 'node:fs';
 import { sectionsOf } from '../../../docs/guide/markdown.ts';
 import { repositoryFile } from '../../../support/process.ts';
 
-const tableHead = /^\|.*\n\|[-|]+$/gm;
-const startOfBlock = /\n\n|^(?:- |\d+\. |\| )/m;
-const namesOfRules = / \(`[a-z]+(?:-[a-z]+)*`(?:, `[a-z]+(?:-[a-z]+)*`)*\)/g;
+const tableHeader = /^\|.*\n\|[-|]+$/gm;
+const blockStart = /\n\n|^(?:- |\d+\. |\| )/m;
+const ruleNames = / \(`[a-z]+(?:-[a-z]+)*`(?:, `[a-z]+(?:-[a-z]+)*`)*\)/g;
 const link = /\[([^\]]*)\]\([^)]*\)/g;
 
 /** Returns the sentences in a course page's "What to build" section. A table row counts as one sentence. */
@@ -16,17 +16,17 @@ export function sentencesOf(page: string): string[] {
   if (section === undefined) throw new Error(`${page} has no section "What to build"`);
   return section.lines
     .join('\n')
-    .replaceAll(tableHead, '')
-    .split(startOfBlock)
-    .map(plain)
+    .replaceAll(tableHeader, '')
+    .split(blockStart)
+    .map(toPlainText)
     .flatMap((block) => block.split(/(?<=\.) /))
     .filter((sentence) => sentence !== '');
 }
 
-function plain(markdown: string): string {
+function toPlainText(markdown: string): string {
   return markdown
     .replaceAll(/\s+/g, ' ')
-    .replaceAll(namesOfRules, '')
+    .replaceAll(ruleNames, '')
     .replaceAll(link, '$1')
     .replaceAll(/[`*]/g, '')
     .trim();

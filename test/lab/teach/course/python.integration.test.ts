@@ -9,7 +9,9 @@ import { hangMs, repositoryFile, run } from '../../../support/process.ts';
 import { deepTest } from '../../../support/tiers.ts';
 import { temporaryDirectory } from '../../../system/package/packed.ts';
 
-const missing = spawnSync('python3', ['--version']).error && { skip: 'python3 is missing' };
+const skipWithoutPython = spawnSync('python3', ['--version']).error && {
+  skip: 'python3 is missing',
+};
 
 const solution = repositoryFile('course/raft.py');
 
@@ -24,13 +26,13 @@ async function check(program: string, expected: number, ...flags: string[]): Pro
   return stdout;
 }
 
-test('the solution in Python passes stages 0 to 11', missing ?? {}, async () => {
+test('the solution in Python passes stages 0 to 11', skipWithoutPython ?? {}, async () => {
   assert.match(await check(solution, 0, '--up-to', '11'), /^Stage 11 .* passed/m);
 });
 
 deepTest(
   'the solution in Python passes all stages, including optional ones',
-  missing ?? {},
+  skipWithoutPython ?? {},
   async () => {
     assert.match(await check(solution, 0, '--extras'), /^\w+ 14 .* passed/m);
   },
@@ -38,7 +40,7 @@ deepTest(
 
 deepTest(
   'course check reports the pre-vote rule when a pre-vote bug fails the cluster stage',
-  missing ?? {},
+  skipWithoutPython ?? {},
   async () => {
     const directory = temporaryDirectory();
     const program = join(directory, 'raft.py');

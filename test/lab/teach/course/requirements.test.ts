@@ -7,9 +7,9 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { rules as clusterRules } from '../../../../src/lab/check/wire/rules.ts';
 import { stages } from '../../../../src/lab/teach/course/stages.ts';
-import { wrongInCluster } from './cluster-mistakes.ts';
+import { clusterMistakes } from './cluster-mistakes.ts';
 import { mistakes } from './mistakes/index.ts';
-import { remarks } from './non-requirements.ts';
+import { nonRequirements } from './non-requirements.ts';
 import { sentencesOf } from './page-sentences.ts';
 
 // Skip stage 0, which covers only the wire format, and stage 12, which adds no requirements.
@@ -21,31 +21,33 @@ const isQuoted = (sentence: string): boolean =>
 
 for (const page of pages) {
   test(`every requirement in ${page} is covered by a seeded mistake`, () => {
-    const unchecked = sentencesOf(page).filter((it) => !isQuoted(it) && !remarks.includes(it));
+    const unchecked = sentencesOf(page).filter(
+      (it) => !isQuoted(it) && !nonRequirements.includes(it),
+    );
     assert.deepEqual(unchecked, []);
   });
 }
 
 test('every seeded mistake quotes exactly one sentence of the course pages', () => {
-  const astray = mistakes.filter(
+  const misquoting = mistakes.filter(
     ({ breaks }) => sentences.filter((it) => it.includes(breaks)).length !== 1,
   );
   assert.deepEqual(
-    astray.map(({ name, breaks }) => `${name}: ${breaks}`),
+    misquoting.map(({ name, breaks }) => `${name}: ${breaks}`),
     [],
   );
 });
 
 test('every sentence listed as a non-requirement is on a course page, and no seeded mistake quotes it', () => {
   assert.deepEqual(
-    remarks.filter((it) => !sentences.includes(it) || isQuoted(it)),
+    nonRequirements.filter((it) => !sentences.includes(it) || isQuoted(it)),
     [],
   );
 });
 
 test('every cluster rule of stage 12 is covered by a seeded mistake', () => {
-  const unbroken = Object.values(clusterRules)
+  const uncovered = Object.values(clusterRules)
     .map(({ name }) => name)
-    .filter((name) => !wrongInCluster.some(([rule]) => rule === name));
-  assert.deepEqual(unbroken, []);
+    .filter((name) => !clusterMistakes.some(([rule]) => rule === name));
+  assert.deepEqual(uncovered, []);
 });

@@ -16,7 +16,7 @@ export type Replacement = readonly [find: string, replace: string];
 export const before = (find: string, added: string): Replacement => [find, `${added}\n${find}`];
 export const after = (find: string, added: string): Replacement => [find, `${find}\n${added}`];
 
-type Create = Parameters<typeof connect>[0];
+type NodeFactory = Parameters<typeof connect>[0];
 
 /**
  * Returns the source of course/raft.ts with these replacements applied.
@@ -42,15 +42,18 @@ export function shortRaft(replacements: readonly Replacement[] = []): Program {
 /** Compiles TypeScript source into an in-process program. The source may import only the skeleton's `run`. */
 export function programOf(source: string): Program {
   const { code } = transformSync(source, { loader: 'ts', format: 'cjs', target: 'node20' });
-  const creates: Create[] = [];
-  new Function('require', 'module', code)(() => ({ run: (it: Create) => creates.push(it) }), {});
-  const [create] = creates;
+  const factories: NodeFactory[] = [];
+  new Function('require', 'module', code)(
+    () => ({ run: (it: NodeFactory) => factories.push(it) }),
+    {},
+  );
+  const [create] = factories;
   if (create === undefined) throw new Error('the program does not call `run`');
   return programFrom(create);
 }
 
 /** Creates an in-process program from a node factory, the callback that a solution passes to the skeleton's `run`. */
-export function programFrom(create: Create): Program {
+export function programFrom(create: NodeFactory): Program {
   return { start: () => start(create) };
 }
 
@@ -71,8 +74,8 @@ export function reseeded(program: Program, round: number): Program {
   };
 }
 
-function start(create: Create): NodeProcess {
-  const check = new WireValidator();
+function start(create: NodeFactory): NodeProcess {
+  const validator = new WireValidator();
   const lines: string[] = [];
   // Let patched programs send a raw message, including its `src`, which the skeleton's API does not allow.
   const emit = (message: Message): number => lines.push(JSON.stringify(message));
@@ -81,13 +84,13 @@ function start(create: Create): NodeProcess {
     (line) => lines.push(line),
   );
   const handle = (message: Message): Message[] => {
-    check.recordInput(message);
+    validator.recordInput(message);
     try {
       receive(JSON.stringify(message));
     } catch (error) {
       throw new RuleViolation(keepRunning, 'the node keeps reading its input', `it threw ${error}`);
     }
-    return lines.splice(0).map((line) => check.read(line));
+    return lines.splice(0).map((line) => validator.read(line));
   };
   return { deliver: async (messages) => messages.map(handle), stop: async () => {} };
 }

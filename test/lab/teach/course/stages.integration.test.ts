@@ -5,22 +5,22 @@ import { test } from 'node:test';
 import { wholeCluster } from '../../../../src/lab/teach/course/cluster/stage.ts';
 import { stages } from '../../../../src/lab/teach/course/stages.ts';
 import { deepTest, deepUnless, isDeep } from '../../../support/tiers.ts';
-import { byThePages } from './by-the-pages.ts';
+import { solutionUpToPage } from './by-the-pages.ts';
 import { shortRaft } from './short-raft.ts';
 import { variants } from './variants.ts';
 import { assertVerdict, verdict } from './verdict.ts';
 
-const ofOneNode = stages.filter(({ number }) => number <= 11);
+const singleNodeStages = stages.filter(({ number }) => number <= 11);
 
 test('the reference solution passes course stages 0 to 12', async () => {
   const cluster = wholeCluster({ from: 1, to: isDeep ? 12 : 3 });
-  await assertVerdict(shortRaft(), [...ofOneNode, cluster], 'passes');
+  await assertVerdict(shortRaft(), [...singleNodeStages, cluster], 'passes');
 });
 
 for (const [name, replacements] of Object.entries(variants)) {
-  const isUsual = /^(pipelining|reads by|pre-vote,|a candidate repeats|forwarding)/.test(name);
-  deepUnless(isUsual)(`a correct Raft passes stages 0 to 11: ${name}`, async () => {
-    await assertVerdict(shortRaft(replacements), ofOneNode, 'passes');
+  const isCommon = /^(pipelining|reads by|pre-vote,|a candidate repeats|forwarding)/.test(name);
+  deepUnless(isCommon)(`a correct Raft passes stages 0 to 11: ${name}`, async () => {
+    await assertVerdict(shortRaft(replacements), singleNodeStages, 'passes');
   });
 
   deepTest(`a correct Raft passes stage 12: ${name}`, async () => {
@@ -28,13 +28,13 @@ for (const [name, replacements] of Object.entries(variants)) {
   });
 }
 
-for (const { number } of ofOneNode) {
+for (const { number } of singleNodeStages) {
   test(`a solution built from course pages 0 to ${number} passes exactly stages 0 to ${number}`, async () => {
     const start = number === 11 ? 'passes' : `stage ${number + 1},`;
-    await assertVerdict(byThePages(number), ofOneNode, start);
+    await assertVerdict(solutionUpToPage(number), singleNodeStages, start);
   });
 }
 
 deepTest('a solution built from course pages 0 to 11 passes stage 12', async () => {
-  assert.equal(await verdict(byThePages(11), [wholeCluster()]), 'passes');
+  assert.equal(await verdict(solutionUpToPage(11), [wholeCluster()]), 'passes');
 });

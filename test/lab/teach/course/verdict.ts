@@ -13,7 +13,7 @@ import { reseeded, shortRaft } from './short-raft.ts';
 const rounds = isDeep ? [0, 1, 2] : [0];
 
 /** Asserts that every command named in a failure message appears in the trace, as a request, log entry or note. */
-function assertStoryShowsRequests({ violation, trace }: Failure): void {
+function assertTraceShowsRequests({ violation, trace }: Failure): void {
   const shown = trace.flatMap((it) => {
     if (it.kind !== 'message') return it.kind === 'remark' ? [it.text] : [];
     const { body } = it.message;
@@ -31,7 +31,7 @@ export async function verdict(program: Program, checked: readonly Stage[]): Prom
   for (const stage of checked) {
     const failure = await stage.check(program);
     if (failure === null) continue;
-    if (stage.number !== 12) assertStoryShowsRequests(failure);
+    if (stage.number !== 12) assertTraceShowsRequests(failure);
     return `stage ${stage.number}, ${failure.violation.message}`;
   }
   return 'passes';
@@ -44,13 +44,13 @@ export async function assertVerdict(
   start: string,
 ): Promise<void> {
   for (const round of rounds) {
-    const came = await verdict(reseeded(program, round), checked);
-    assert.ok(came.startsWith(start), `expected "${start}" in round ${round}, got: ${came}`);
+    const actual = await verdict(reseeded(program, round), checked);
+    assert.ok(actual.startsWith(start), `expected "${start}" in round ${round}, got: ${actual}`);
   }
 }
 
 /** Asserts that a seeded mistake fails the expected stage, and that the grader reports the expected rule. */
-export function assertBlamed({ stage, rule, replacements }: ClassicMistake): Promise<void> {
+export function assertReportsRule({ stage, rule, replacements }: ClassicMistake): Promise<void> {
   // Checking that the earlier stages still pass is slow, so only `make deep` does it.
   const checked = stages.filter(
     ({ number }) => number === stage || (isDeep && number < Math.min(stage, 12)),

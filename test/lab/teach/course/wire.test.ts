@@ -12,13 +12,13 @@ import { repositoryFile } from '../../../support/process.ts';
 const page = readFileSync(repositoryFile('docs/learn/course/wire.md'), 'utf8');
 
 /** Returns a validator for n1, which has received a RequestVote with `msg_id` 5 from n2 and one without from n3. */
-function checkOfN1(): WireValidator {
-  const check = new WireValidator();
+function validatorForN1(): WireValidator {
+  const validator = new WireValidator();
   const init = { type: 'init', msg_id: 1, node_id: 'n1', node_ids: ['n1', 'n2', 'n3'] };
-  check.recordInput({ src: 'c0', dest: 'n1', body: init });
-  check.recordInput({ src: 'n2', dest: 'n1', body: { type: 'RequestVote', msg_id: 5 } });
-  check.recordInput({ src: 'n3', dest: 'n1', body: { type: 'RequestVote' } });
-  return check;
+  validator.recordInput({ src: 'c0', dest: 'n1', body: init });
+  validator.recordInput({ src: 'n2', dest: 'n1', body: { type: 'RequestVote', msg_id: 5 } });
+  validator.recordInput({ src: 'n3', dest: 'n1', body: { type: 'RequestVote' } });
+  return validator;
 }
 
 const line = (body: object, dest = 'n2', src = 'n1'): string => JSON.stringify({ src, dest, body });
@@ -69,10 +69,10 @@ const mistakes: readonly (readonly [line: string, said: RegExp])[] = [
 ];
 
 test('the wire validator diagnoses common formatting errors', () => {
-  for (const [text, said] of mistakes) {
-    const isNamed = (error: unknown): boolean =>
-      error instanceof RuleViolation && said.test(error.message);
-    assert.throws(() => checkOfN1().read(text), isNamed, `${said}`);
+  for (const [text, expectedError] of mistakes) {
+    const isExpected = (error: unknown): boolean =>
+      error instanceof RuleViolation && expectedError.test(error.message);
+    assert.throws(() => validatorForN1().read(text), isExpected, `${expectedError}`);
   }
 });
 
@@ -85,7 +85,7 @@ test('the wire validator accepts unusual but valid messages', () => {
     withCommand(null),
     withCommand({ type: 'read', key: [], client: 'c1' }),
   ]) {
-    assert.deepEqual(checkOfN1().read(text), JSON.parse(text));
+    assert.deepEqual(validatorForN1().read(text), JSON.parse(text));
   }
 });
 
@@ -97,9 +97,9 @@ test('wire.md documents every message type, field and wire rule, and its example
   }
   const sections = sectionsOf(page).map(({ title }) => `course/wire.md#${anchorOf(title)}`);
   for (const { guide } of Object.values(rules)) assert.ok(sections.includes(guide), guide);
-  const check = new WireValidator();
-  for (const [, way, text = ''] of page.matchAll(/^([<>]) (.*)/gm)) {
-    if (way === '<') check.recordInput(JSON.parse(text));
-    else check.read(text);
+  const validator = new WireValidator();
+  for (const [, direction, text = ''] of page.matchAll(/^([<>]) (.*)/gm)) {
+    if (direction === '<') validator.recordInput(JSON.parse(text));
+    else validator.read(text);
   }
 });

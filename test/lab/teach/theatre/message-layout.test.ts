@@ -30,18 +30,18 @@ for (const count of [3, 4, 5]) {
           term: 1,
           isHeld: false,
         };
-        const place = layOutMessages(geometry, [message]).get(1);
-        assert.ok(place !== undefined);
+        const position = layOutMessages(geometry, [message]).get(1);
+        assert.ok(position !== undefined);
         const { width, height } = envelopeSize(geometry, message);
         for (const id of ids) {
           const node = positionOf(geometry, id);
-          const aside = Math.max(0, Math.abs(place.x - node.x) - width / 2);
-          const above = Math.max(0, Math.abs(place.y - node.y) - height / 2);
-          const what = `${kind} from ${from} to ${to}, at ${id}`;
-          assert.ok(Math.hypot(aside, above) >= geometry.radius, `${what}: covers the node`);
+          const gapX = Math.max(0, Math.abs(position.x - node.x) - width / 2);
+          const gapY = Math.max(0, Math.abs(position.y - node.y) - height / 2);
+          const context = `${kind} from ${from} to ${to}, at ${id}`;
+          assert.ok(Math.hypot(gapX, gapY) >= geometry.radius, `${context}: covers the node`);
           const nameY = node.y + geometry.radius + 18;
-          const isBeside = aside > 32 || Math.abs(place.y - nameY) > height / 2 + 8;
-          assert.ok(isBeside, `${what}: covers the node's label`);
+          const isBeside = gapX > 32 || Math.abs(position.y - nameY) > height / 2 + 8;
+          assert.ok(isBeside, `${context}: covers the node's label`);
         }
       }
     }

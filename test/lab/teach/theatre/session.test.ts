@@ -15,7 +15,7 @@ const election = ['cluster n1 n2 n3', 'timeout n1', 'settle', 'propose n1 x', 's
   '\n',
 );
 
-function played(text: string): Session {
+function playToEnd(text: string): Session {
   const session = new Session(text);
   session.moveTo(Number.POSITIVE_INFINITY);
   assert.equal(session.failure, null);
@@ -44,13 +44,13 @@ test('a theatre session reproduces the recorded trace of every scenario', () => 
 });
 
 test('stepping back and forward in a theatre session restores the same frames', () => {
-  const session = played(election);
-  const pictures = [5, 4, 3, 2, 1].map((step) => {
+  const session = playToEnd(election);
+  const viewModels = [5, 4, 3, 2, 1].map((step) => {
     session.moveTo(step);
     return session.frame.viewModel;
   });
   assert.match(roles(session), /^n1 follower 0/);
-  for (const [at, picture] of pictures.toReversed().entries()) {
+  for (const [at, picture] of viewModels.toReversed().entries()) {
     session.moveTo(at + 1);
     assert.equal(session.frame.viewModel, picture);
     const replay = new Session(election);
@@ -60,7 +60,7 @@ test('stepping back and forward in a theatre session restores the same frames', 
 });
 
 test('an action after stepping back discards the later steps of a theatre session', () => {
-  const session = played(election);
+  const session = playToEnd(election);
   session.moveTo(3);
   assert.match(roles(session), /n1 leader 1/);
   session.act('crash n1');
@@ -73,7 +73,7 @@ test('an action after stepping back discards the later steps of a theatre sessio
 });
 
 test('an invalid action reports an error and leaves the theatre session unchanged', () => {
-  const session = played(election);
+  const session = playToEnd(election);
   for (const cursor of [4, 5]) {
     session.moveTo(cursor);
     const before = { text: session.text, picture: session.frame.viewModel, cursor };
@@ -104,13 +104,15 @@ test('a theatre session plays a script up to its first error, and reports the li
 test('a theatre session rejects scripts that exceed the size, node or step limit', () => {
   assert.throws(() => new Session(`# ${'x'.repeat(100_001)}`), /100003 characters/);
   assert.throws(() => new Session('tick\n'.repeat(2001)), /2001 steps, but the limit is 2000/);
-  const crowd = new Session(`cluster ${Array.from({ length: 10 }, (_, at) => `n${at}`).join(' ')}`);
-  crowd.moveTo(1);
-  assert.match(crowd.failure?.reason ?? '', /at most 9 nodes/);
+  const oversized = new Session(
+    `cluster ${Array.from({ length: 10 }, (_, at) => `n${at}`).join(' ')}`,
+  );
+  oversized.moveTo(1);
+  assert.match(oversized.failure?.reason ?? '', /at most 9 nodes/);
 });
 
 test('a theatre session explains why an index is uncommitted, including at earlier steps', () => {
-  const session = played(`${election}crash n2 n3\npropose n1 y\n`);
+  const session = playToEnd(`${election}crash n2 n3\npropose n1 y\n`);
   assert.match(session.explain('n1', 3).join('\n'), /index 3 .*is not committed\n.*1 of 3 voters/);
   assert.deepEqual(session.explain('n2', 1), []);
   session.moveTo(4);
@@ -121,14 +123,14 @@ test('a theatre session explains why an index is uncommitted, including at earli
 });
 
 test('waiting for the next event adds a single tick command to the theatre script', () => {
-  const session = played('cluster n1 n2 n3\n');
+  const session = playToEnd('cluster n1 n2 n3\n');
   assert.ok(session.tickUntilEvent());
   assert.match(session.text, /^cluster n1 n2 n3\ntick \d+\n$/);
   assert.equal(session.trace, tracedByEngine(session.text));
   assert.match(roles(session), /preCandidate/);
   assert.ok(session.frame.events.length > 0);
 
-  const silent = played('cluster n1\ncrash n1\n');
+  const silent = playToEnd('cluster n1\ncrash n1\n');
   assert.equal(silent.tickUntilEvent(), false);
   assert.equal(silent.text, 'cluster n1\ncrash n1\n');
 });
@@ -197,16 +199,18 @@ test('a comment starts a theatre step, while inspection, quiet and setup command
 });
 
 test('the command generated for a clicked message identifies it among similar messages', () => {
-  const session = played('cluster n1 n2 n3\nelect n1\npropose n1 a\npropose n1 b\npropose n1 c\n');
+  const session = playToEnd(
+    'cluster n1 n2 n3\nelect n1\npropose n1 a\npropose n1 b\npropose n1 c\n',
+  );
   const { messages } = session.frame.viewModel;
   const toN2 = messages.filter(({ to }) => to === 'n2');
   assert.equal(toN2.length, 3);
   for (const message of toN2) {
     session.moveTo(4);
     session.act(messageCommand('drop', message, messages));
-    const left = session.frame.viewModel.messages.map(({ number }) => number);
-    const wanted = messages.map(({ number }) => number).filter((it) => it !== message.number);
-    assert.deepEqual(left, wanted);
+    const remaining = session.frame.viewModel.messages.map(({ number }) => number);
+    const expected = messages.map(({ number }) => number).filter((it) => it !== message.number);
+    assert.deepEqual(remaining, expected);
     assert.equal(session.trace, tracedByEngine(session.text));
   }
 });
@@ -220,11 +224,11 @@ test('cutting links generates a partition command if it separates two groups, an
 });
 
 test('the theatre animates responses after their requests, and ticks in order', () => {
-  const session = played('cluster n1 n2\ntimeout n1\nsettle\n');
-  const waves = messageAnimationsOf(session.frame).map(
+  const session = playToEnd('cluster n1 n2\ntimeout n1\nsettle\n');
+  const animations = messageAnimationsOf(session.frame).map(
     ({ message, round, fate }) => `${round} ${message.kind} ${fate}`,
   );
-  assert.deepEqual(waves.slice(0, 4), [
+  assert.deepEqual(animations.slice(0, 4), [
     '0 preVoteRequest arrives',
     '1 preVoteResponse arrives',
     '2 voteRequest arrives',

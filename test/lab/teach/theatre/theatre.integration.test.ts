@@ -18,7 +18,7 @@ import { theatreFile } from './page.ts';
 
 const skip = withoutChromium;
 const file = pathToFileURL(theatreFile).href;
-const desk: Viewport = { width: 1280, height: 900, scheme: 'light' };
+const desktop: Viewport = { width: 1280, height: 900, scheme: 'light' };
 const phone: Viewport = { width: 390, height: 844, scheme: 'dark' };
 
 let browser: Chromium;
@@ -33,7 +33,7 @@ after(async () => {
 async function visit(
   fragment: string,
   act: (page: Page) => Promise<void>,
-  { viewport = desk, isMoving = false } = {},
+  { viewport = desktop, isMoving = false } = {},
 ): Promise<void> {
   const page = await browser.open(`${file}#${new URLSearchParams(fragment)}`, viewport);
   if (!isMoving) {
@@ -209,8 +209,8 @@ test(
     visit('script=cluster n1 n2 n3 seed=2', async (page) => {
       const elect = async () => {
         for (let round = 0; round < 30; round++) {
-          const free = await page.evaluate(`!document.querySelector('#do-settle').disabled`);
-          await page.click(free ? '#do-settle' : '#do-wait');
+          const canSettle = await page.evaluate(`!document.querySelector('#do-settle').disabled`);
+          await page.click(canSettle ? '#do-settle' : '#do-wait');
           if (await page.evaluate(`document.querySelector('.node.leader') !== null`)) break;
         }
         return page.evaluate<string>(
@@ -239,8 +239,8 @@ test(
       const isRepaired = `new Set([...document.querySelectorAll('[data-log]')].map((row) =>
       [...row.querySelectorAll('.cell')].map((cell) => cell.textContent).join())).size === 1`;
       for (let round = 0; round < 40 && !(await page.evaluate(isRepaired)); round++) {
-        const free = await page.evaluate(`!document.querySelector('#do-settle').disabled`);
-        await page.click(free ? '#do-settle' : '#do-wait');
+        const canSettle = await page.evaluate(`!document.querySelector('#do-settle').disabled`);
+        await page.click(canSettle ? '#do-settle' : '#do-wait');
       }
       assert.ok(await page.evaluate(isRepaired), 'all logs are the same');
       assert.equal(await page.evaluate(`document.querySelector('#judge').className`), 'holds');
@@ -266,8 +266,8 @@ test('dragging the mouse across the theatre partitions the network', { skip }, (
       return { left: box.left + 8, right: box.right - 8, y: (n2.bottom + n3.top) / 2 };
     })()`);
     await page.mouse('mousePressed', left, y, { button: 'left', clickCount: 1 });
-    for (const share of [0.3, 0.6, 1]) {
-      await page.mouse('mouseMoved', left + (right - left) * share, y, {
+    for (const fraction of [0.3, 0.6, 1]) {
+      await page.mouse('mouseMoved', left + (right - left) * fraction, y, {
         button: 'left',
         buttons: 1,
       });
@@ -294,18 +294,18 @@ test('a touch drag in the theatre cuts links only while the Cut tool is selected
         const box = document.querySelector('#cluster-view').getBoundingClientRect();
         return { left: box.left + 4, right: box.right - 4, y: box.top + box.height / 2 };
       })()`);
-      const across = async () => {
+      const dragAcross = async () => {
         await stroke('touchStart', { x: left, y });
-        for (const share of [0.2, 0.5, 1]) {
-          await stroke('touchMove', { x: left + (right - left) * share, y });
+        for (const fraction of [0.2, 0.5, 1]) {
+          await stroke('touchMove', { x: left + (right - left) * fraction, y });
         }
         await stroke('touchEnd');
       };
-      await across();
+      await dragAcross();
       assert.equal(await page.evaluate(`document.querySelectorAll('.link.cut').length`), 0);
       await page.click('#do-scissors');
       await page.evaluate('scrollTo(0, 0)');
-      await across();
+      await dragAcross();
       await page.until(`document.querySelectorAll('.link.cut').length === 2`);
       assert.match(await exported(page), /^partition n1 \| n2 n3$/m);
     },
@@ -325,8 +325,8 @@ test('selecting a log entry by mouse or keyboard explains why it is uncommitted'
     };
     for (const act of [() => page.click(entry), pressed]) {
       await act();
-      const said = await page.evaluate<string>(`document.querySelector('.menu').textContent`);
-      assert.match(said, /from a term before 4, so it is committed only together with index 3/);
+      const menuText = await page.evaluate<string>(`document.querySelector('.menu').textContent`);
+      assert.match(menuText, /from a term before 4, so it is committed only together with index 3/);
       await press(page, 'Escape');
       await page.until(`document.querySelector('.menu').hidden`);
     }

@@ -49,7 +49,7 @@ export const simulation: Detector = {
     '`raftwright simulate`, without the specification: invariants, client responses, convergence',
   isRandom: true,
   reaches: isSimulated,
-  run: (build, task) => simulate(build, task, ['--jobs', '1', '--no-specification']),
+  run: (build, options) => simulate(build, options, ['--jobs', '1', '--no-specification']),
 };
 
 export const specification: Detector = {
@@ -57,7 +57,7 @@ export const specification: Detector = {
   description: '`raftwright simulate`, the specification alone',
   isRandom: true,
   reaches: isSimulated,
-  run: (build, task) => simulate(build, task, ['--jobs', '1', '--net', 'specification']),
+  run: (build, options) => simulate(build, options, ['--jobs', '1', '--net', 'specification']),
 };
 
 export const identitySimulation: Detector = {
@@ -65,7 +65,7 @@ export const identitySimulation: Detector = {
   description: '`raftwright simulate --identity`: wipes, old copies, clones, and a second cluster',
   isRandom: true,
   reaches: isIdentityFile,
-  run: (build, task) => simulate(build, task, ['--identity']),
+  run: (build, options) => simulate(build, options, ['--identity']),
 };
 
 export const simulatedStore: Detector = {
@@ -74,5 +74,5 @@ export const simulatedStore: Detector = {
     '`raftwright simulate --store`: whole clusters with tiny thresholds, against a reference model',
   isRandom: true,
   reaches: isServerFile,
-  run: (build, task) => simulate(build, task, ['--store', '--jobs', '1']),
+  run: (build, options) => simulate(build, options, ['--store', '--jobs', '1']),
 };

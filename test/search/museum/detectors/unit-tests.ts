@@ -14,32 +14,34 @@ const allTestsCpuSeconds = 3000;
 /** The selected tests of the store do not use a disk. */
 const storeTestsCpuSeconds = 120;
 
-/** @param places folders below test/, or test files without the `.test.ts` suffix */
+/** @param paths folders below test/, or test files without the `.test.ts` suffix */
 function testsOf(
   name: string,
-  places: readonly string[],
+  paths: readonly string[],
   reaches: (file: string) => boolean,
-  secondsOfAll: number,
+  totalCpuSeconds: number,
 ): Detector {
   return {
     name,
-    description: `the tests of ${places.map((place) => `test/${place}`).join(', ')}`,
+    description: `the tests of ${paths.map((testPath) => `test/${testPath}`).join(', ')}`,
     isRandom: false,
     reaches,
     async run(build, { known, isQuick }) {
       const { file, name } = parseTestId(known);
-      const isNarrow = isQuick && file !== null;
+      const isSingleTest = isQuick && file !== null;
       const { stdout, isSuccess, end } = await runNode(
         build,
         [
           '--test-reporter=tap',
           // A failed test may leave handles that keep the process alive.
           '--test-force-exit',
-          ...(isNarrow ? [`--test-name-pattern=^${escaped(name)}$`] : []),
+          ...(isSingleTest ? [`--test-name-pattern=^${escapeRegExp(name)}$`] : []),
           'dist/test/search/museum/inside/stories.js',
-          ...(isNarrow ? [`${file}.js`] : places.flatMap((place) => filesOf(build, place))),
+          ...(isSingleTest
+            ? [`${file}.js`]
+            : paths.flatMap((testPath) => filesOf(build, testPath))),
         ],
-        { cpuSeconds: isNarrow ? cpuSeconds : secondsOfAll },
+        { cpuSeconds: isSingleTest ? cpuSeconds : totalCpuSeconds },
       );
       const failed = failedTests(stdout);
       const best = failed.find((testId) => testId === known) ?? failed[0] ?? end;
@@ -80,15 +82,15 @@ function parseTestId(testId: string | null): { file: string | null; name: string
   return { file: file ?? null, name: name ?? '' };
 }
 
-function escaped(text: string): string {
+function escapeRegExp(text: string): string {
   return text.replaceAll(/[.*+?^${}()|[\]\\]/g, '\\$&');
 }
 
-function filesOf({ directory }: Build, place: string): string[] {
-  const path = join(directory, 'dist/test', place);
-  if (existsSync(`${path}.test.js`)) return [`${place}.test.js`];
+function filesOf({ directory }: Build, testPath: string): string[] {
+  const path = join(directory, 'dist/test', testPath);
+  if (existsSync(`${path}.test.js`)) return [`${testPath}.test.js`];
   return readdirSync(path)
-    .map((name) => `${place}/${name}`)
+    .map((name) => `${testPath}/${name}`)
     .filter((file) => file.endsWith('.test.js') && file !== excluded)
     .sort();
 }

@@ -22,8 +22,8 @@ async function startWithUsers(flags: readonly string[] = []): Promise<{
   const members = await Members.start(3, ['--snapshot-count', '20', ...flags]);
   const [port] = members.ports;
   const set = async (path: string, body: object): Promise<void> => {
-    const answer = await post(port, `auth/${path}`, body);
-    assert.equal(answer.status, 200, JSON.stringify(answer.body));
+    const response = await post(port, `auth/${path}`, body);
+    assert.equal(response.status, 200, JSON.stringify(response.body));
   };
   for (const [name, password] of Object.entries(passwords))
     await set('user/add', { name, password });
@@ -80,7 +80,7 @@ test('every API method requires permissions for all keys that it touches', async
     leader: { name: key, key, lease: 7 },
     success: [{ request_put: put('other') }],
   };
-  const free = [
+  const allowedForAnyUser = [
     'maintenance/status',
     'maintenance/alarm',
     'maintenance/doctor',
@@ -96,16 +96,20 @@ test('every API method requires permissions for all keys that it touches', async
     ['kv/txn', reading] as const,
   ]) {
     assert.equal((await post(port, path, body)).status, 400, path);
-    assert.equal((await post(port, path, body, ann)).status, free.includes(path) ? 200 : 403, path);
+    assert.equal(
+      (await post(port, path, body, ann)).status,
+      allowedForAnyUser.includes(path) ? 200 : 403,
+      path,
+    );
   }
   for (const path of browsing) {
-    const shows = async (token = ''): Promise<boolean> => {
+    const listsKey = async (token = ''): Promise<boolean> => {
       const options = { method: 'POST', headers: token === '' ? [] : [['Authorization', token]] };
-      const answer = await fetch(`http://127.0.0.1:${port}/v3/${path}`, options);
-      return (await answer.text()).includes(key);
+      const response = await fetch(`http://127.0.0.1:${port}/v3/${path}`, options);
+      return (await response.text()).includes(key);
     };
     assert.deepEqual(
-      [await shows(), await shows(ann), await shows(root)],
+      [await listsKey(), await listsKey(ann), await listsKey(root)],
       [false, false, true],
       path,
     );
@@ -180,12 +184,12 @@ test('users survive kill -9, and no file contains a plaintext password or token'
   const token = await login('root');
   // Write enough entries to trigger a snapshot.
   for (let at = 0; at < 50; at++) await post(members.ports[0], 'kv/put', put(`k${at}`), token);
-  const late = await login('root');
+  const laterToken = await login('root');
   for (const at of [0, 1, 2]) await members.kill(at);
   await Promise.all([0, 1, 2].map((at) => members.restart(at)));
   for (const at of [0, 1, 2]) {
     assert.equal((await post(members.ports[at], 'kv/range', get('k1'))).status, 400);
-    assert.equal((await post(members.ports[at], 'kv/range', get('k1'), late)).status, 401);
+    assert.equal((await post(members.ports[at], 'kv/range', get('k1'), laterToken)).status, 401);
     const again = await login('ann', at);
     assert.equal((await post(members.ports[at], 'kv/range', get('k1'), again)).status, 403);
   }
@@ -210,13 +214,13 @@ test('all members accept a JWT immediately and after a restart, until a change t
   const signed = `jwt,priv-key=${key},sign-method=EdDSA,ttl=10h`;
   const { members, login } = await startWithUsers(['--auth-token', signed]);
   const status = async (token: string, path = 'kv/range'): Promise<readonly number[]> => {
-    const answers = members.ports.map((port) => post(port, path, get('ann/1'), token));
-    return (await Promise.all(answers)).map((answer) => answer.status);
+    const responses = members.ports.map((port) => post(port, path, get('ann/1'), token));
+    return (await Promise.all(responses)).map((response) => response.status);
   };
   const root = await login('root');
   const change = async (path: string, body: object): Promise<void> =>
     assert.equal((await post(members.ports[0], `auth/${path}`, body, root)).status, 200);
-  const logged = async (): Promise<number> =>
+  const raftIndex = async (): Promise<number> =>
     Number((await post(members.ports[0], 'maintenance/status', {}, root)).body['raftIndex']);
 
   for (let round = 0; round < 5; round++) {
@@ -225,32 +229,32 @@ test('all members accept a JWT immediately and after a restart, until a change t
     const token = await login('ann', round % 3);
     assert.deepEqual(await status(token), [200, 200, 200]);
   }
-  const before = await logged();
-  const [early = ''] = await Promise.all(Array.from({ length: 20 }, () => login('ann')));
-  assert.ok((await logged()) < before + 20, 'JWT logins must not append log entries');
+  const before = await raftIndex();
+  const [oldToken = ''] = await Promise.all(Array.from({ length: 20 }, () => login('ann')));
+  assert.ok((await raftIndex()) < before + 20, 'JWT logins must not append log entries');
 
   for (const at of [0, 1, 2]) await members.kill(at);
   await Promise.all([0, 1, 2].map((at) => members.restart(at)));
-  assert.deepEqual(await status(early), [200, 200, 200]);
+  assert.deepEqual(await status(oldToken), [200, 200, 200]);
 
   await change('user/changepw', { name: 'ann', password: passwords.ann });
   assert.deepEqual(
-    await status(early),
+    await status(oldToken),
     [401, 401, 401],
     'a password change must invalidate the token',
   );
-  const late = await login('ann');
-  assert.deepEqual(await status(late), [200, 200, 200]);
+  const laterToken = await login('ann');
+  assert.deepEqual(await status(laterToken), [200, 200, 200]);
   await change('user/delete', { name: 'ann' });
   assert.deepEqual(
-    await status(late),
+    await status(laterToken),
     [401, 401, 401],
     'deleting the user must invalidate the token',
   );
   await change('user/add', { name: 'ann', password: passwords.ann });
   await change('user/grant', { user: 'ann', role: 'ann' });
   assert.deepEqual(
-    await status(late),
+    await status(laterToken),
     [401, 401, 401],
     'recreating the user must not revive the token',
   );

@@ -17,10 +17,10 @@ test('a call is not started if its client disconnects before it is authenticated
     rightsOf: () => null,
     query: (read: () => void) => waiting.push(read),
   } as unknown as Member;
-  const begun: string[] = [];
+  const started: string[] = [];
   const receiver = { onMessage() {}, onEnd() {} };
   const handle = (call: StreamCall) => {
-    begun.push(call.metadata('name') ?? '');
+    started.push(call.metadata('name') ?? '');
     return receiver;
   };
   const options = { member, tokens: new Tokens(realClock, 1000), signedTokens: null };
@@ -38,7 +38,7 @@ test('a call is not started if its client disconnects before it is authenticated
   start('gone').isOver = true;
   start('here');
   for (const read of waiting) read();
-  assert.deepEqual(begun, ['here']);
+  assert.deepEqual(started, ['here']);
 });
 
 test('a client certificate identifies the user of a stream opened before authentication was enabled', () => {

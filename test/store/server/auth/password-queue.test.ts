@@ -6,9 +6,9 @@ import { VirtualClock } from '../../../../src/lab/model/time/virtual-clock.ts';
 import { PasswordQueue } from '../../../../src/store/server/auth/password-queue.ts';
 import type { OnStep } from '../../../../src/store/server/passwords/bcrypt.ts';
 import { wait } from '../../../../src/store/server/pauses.ts';
-import { accountOf, clientsOf } from '../net/accounts.ts';
+import { admitClient, clientsOf } from '../net/accounts.ts';
 
-const never = Number.POSITIVE_INFINITY;
+const noTimeout = Number.POSITIVE_INFINITY;
 
 function setUp() {
   const clock = new VirtualClock();
@@ -29,8 +29,8 @@ function setUp() {
       isPassword: async (password, hash, onStep) => (await hashOf(password, onStep)) === hash,
     },
   });
-  const account = accountOf(clients);
-  const callOf = (timeoutMs = never) => ({ isOver: false, timeoutMs, account });
+  const account = admitClient(clients);
+  const callOf = (timeoutMs = noTimeout) => ({ isOver: false, timeoutMs, account });
   /** Logs in, and resolves to the result or the error message. Each user's password equals the user name. */
   const logIn = (user: string, call = callOf(), password = user): Promise<boolean | string> =>
     queue
@@ -43,40 +43,40 @@ const users = (count: number): string[] => Array.from({ length: count }, (_, at)
 
 test('no password is hashed for a login that was cancelled or has timed out', async () => {
   const { clock, queue, hashed, account, callOf, logIn } = setUp();
-  const gone = callOf();
-  const answers = Promise.allSettled([
+  const cancelledCall = callOf();
+  const results = Promise.allSettled([
     logIn('first'),
-    logIn('gone', gone),
+    logIn('gone', cancelledCall),
     logIn('late', callOf(50)),
-    queue.hash(queue.callerOf(gone), 'new password'),
+    queue.hash(queue.callerOf(cancelledCall), 'new password'),
     logIn('last'),
   ]);
-  gone.isOver = true;
+  cancelledCall.isOver = true;
   await clock.advance(200);
-  await answers;
+  await results;
   assert.deepEqual(hashed, ['first', 'last']);
   assert.equal(account.requests.heldBytes, 0);
 });
 
 test('a slow password hash is aborted when its login is cancelled', async () => {
   const { clock, hashed, callOf, logIn } = setUp();
-  const leaving = callOf();
-  void logIn('leaving', leaving);
+  const cancelledCall = callOf();
+  void logIn('leaving', cancelledCall);
   void logIn('next');
-  leaving.isOver = true;
+  cancelledCall.isOver = true;
   await clock.advance(20);
   assert.deepEqual(hashed, ['leaving', 'next']);
 });
 
 test('identical concurrent logins share one hash, but different passwords and later logins do not', async () => {
   const { clock, hashed, callOf, logIn } = setUp();
-  const leaving = callOf();
-  void logIn('ann', leaving);
-  const crowd = Promise.all(users(500).map(() => logIn('ann')));
+  const cancelledCall = callOf();
+  void logIn('ann', cancelledCall);
+  const sameLogins = Promise.all(users(500).map(() => logIn('ann')));
   const wrong = logIn('ann', callOf(), 'guess');
-  leaving.isOver = true;
+  cancelledCall.isOver = true;
   await clock.advance(200);
-  assert.deepEqual(new Set(await crowd), new Set([true]));
+  assert.deepEqual(new Set(await sameLogins), new Set([true]));
   assert.equal(await wrong, false);
   void logIn('ann');
   assert.deepEqual(hashed, ['ann', 'guess', 'ann']);
@@ -95,12 +95,12 @@ test('queued logins are served in order, and abandoned ones do not fill the queu
   assert.equal(await logIn('one more'), 'etcdserver: too many requests');
   await clock.advance(20_000);
   assert.deepEqual(hashed, users(200));
-  const gone = callOf();
-  for (const user of users(200)) void logIn(user, gone);
-  gone.isOver = true;
-  const answer = logIn('one more');
+  const cancelledCall = callOf();
+  for (const user of users(200)) void logIn(user, cancelledCall);
+  cancelledCall.isOver = true;
+  const result = logIn('one more');
   await clock.advance(200);
-  assert.equal(await answer, true);
+  assert.equal(await result, true);
 });
 
 test('when 150 logins time out after 5 s and retry, almost no password hash is wasted', async () => {

@@ -53,9 +53,12 @@ test('with each signing method, a JWT verifies with the matching key, and with n
       ['EdDSA', ed25519],
     ] as const),
   ];
-  const signed = methods.map(([name, [, own]]) => [name, tokensOf(name, null, own).create(ann)]);
-  for (const [name, [shared]] of methods) {
-    const verifier = tokensOf(name, shared, null);
+  const signed = methods.map(([name, [, privateKeyPath]]) => [
+    name,
+    tokensOf(name, null, privateKeyPath).create(ann),
+  ]);
+  for (const [name, [publicKeyPath]] of methods) {
+    const verifier = tokensOf(name, publicKeyPath, null);
     for (const [other, token = ''] of signed) {
       assert.deepEqual(verifier.read(token), other === name ? claims : null, `${name}, ${other}`);
     }
@@ -81,36 +84,41 @@ test('a JWT expires after its TTL, even if it was verified before', () => {
 });
 
 test('a JWT is rejected if it was tampered with, or specifies a different algorithm', () => {
-  const [shared, own] = rsa;
-  const tokens = tokensOf('RS256', shared, own);
+  const [publicKeyPath, privateKeyPath] = rsa;
+  const tokens = tokensOf('RS256', publicKeyPath, privateKeyPath);
   const encode = (part: object): string => Buffer.from(JSON.stringify(part)).toString('base64url');
   const [header, body, signature] = tokens.create(ann).split('.');
   const root = encode({ ...claims, username: 'root' });
   // Algorithm confusion: a verifier that trusted the token's header would use the public key as an HMAC secret.
   const forged = `${encode({ alg: 'HS256', typ: 'JWT' })}.${root}`;
-  const hash = createHmac('sha256', readFileSync(shared));
-  const wrong = [
+  const hash = createHmac('sha256', readFileSync(publicKeyPath));
+  const invalid = [
     ...['', '.', '..', 'simple.12', `${header}.${body}.`, `${header}.${body}`],
     ...[`${header}.${root}.${signature}`, `${encode({ alg: 'none' })}.${root}.`],
     `${forged}.${hash.update(forged).digest('base64url')}`,
   ];
-  for (const token of wrong) assert.equal(tokens.read(token), null, token);
+  for (const token of invalid) assert.equal(tokens.read(token), null, token);
 });
 
 test('invalid JWT keys are rejected with the reason, without revealing the secret', () => {
-  const [shared, own] = rsa;
+  const [publicKeyPath, privateKeyPath] = rsa;
   const weak = pairOf('weak', generateKeyPairSync('rsa', { modulusLength: 1024 }));
   const short = fileOf('short', 'hunter2');
-  const wrong: [method: string, shared: string | null, own: string | null, reason: RegExp][] = [
-    ['', shared, own, /^--auth-token needs a sign-method: one of HS256, .*EdDSA$/],
-    ['none', shared, own, /needs a sign-method/],
+  const invalid: [method: string, shared: string | null, own: string | null, reason: RegExp][] = [
+    [
+      '',
+      publicKeyPath,
+      privateKeyPath,
+      /^--auth-token needs a sign-method: one of HS256, .*EdDSA$/,
+    ],
+    ['none', publicKeyPath, privateKeyPath, /needs a sign-method/],
     ['RS256', null, null, /needs pub-key or priv-key for RS256$/],
     ['RS256', null, join(directory, 'nowhere'), /cannot use priv-key=.*nowhere: ENOENT/],
     ['RS256', short, null, /cannot use pub-key=.*short: /],
     ['RS256', ed25519[0], null, /RS256 requires a key of type rsa, not ed25519$/],
     ['ES256', null, p384[1], /ES256 requires a key of type prime256v1, not secp384r1$/],
     ['PS256', null, weak[1], /PS256 needs at least 2048 bits, but the key has 1024$/],
-    ['RS256', weak[0], own, /RS256 needs at least 2048 bits/],
+    ['RS256', weak[0], privateKeyPath, /RS256 needs at least 2048 bits/],
     ['EdDSA', pairOf('second', generateKeyPairSync('ed25519'))[0], ed25519[1], /do not match/],
     [
       'HS256',
@@ -118,9 +126,9 @@ test('invalid JWT keys are rejected with the reason, without revealing the secre
       short,
       /cannot use priv-key=.*short: HS256 needs at least 256 bits, but the key has 56$/,
     ],
-    ['HS256', shared, secret, /needs priv-key and no pub-key for HS256/],
+    ['HS256', publicKeyPath, secret, /needs priv-key and no pub-key for HS256/],
   ];
-  for (const [method, publicKeyFile, privateKeyFile, reason] of wrong) {
+  for (const [method, publicKeyFile, privateKeyFile, reason] of invalid) {
     assert.throws(
       () => tokensOf(method, publicKeyFile, privateKeyFile),
       ({ message }: Error) => reason.test(message) && !message.includes('hunter2'),

@@ -33,17 +33,17 @@ test('expired and invalidated tokens are freed even without further logins', asy
       newSecret(randomBytes),
     );
   }
-  const left = (): number => {
+  const countValid = (): number => {
     tokens.deleteInvalid(access);
     return tokens.size;
   };
-  assert.equal(left(), 3);
+  assert.equal(countValid(), 3);
   access.changePassword('ben', 'another');
-  assert.equal(left(), 2);
+  assert.equal(countValid(), 2);
   access.deleteUser('carl');
-  assert.equal(left(), 1);
+  assert.equal(countValid(), 1);
   await clock.advance(1000);
-  assert.equal(left(), 0);
+  assert.equal(countValid(), 0);
 });
 
 test('the least recently used tokens are evicted at the token limit', () => {

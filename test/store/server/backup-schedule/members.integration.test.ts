@@ -10,10 +10,10 @@ import { setTimeout } from 'node:timers/promises';
 import { startStore } from '../../../../src/store/embedded/index.ts';
 import { newestFirst, parseBackupName } from '../../../../src/store/server/backup/names.ts';
 import { run } from '../../../support/process.ts';
-import { changesIn, StoreClient, writtenTo } from '../backups.ts';
+import { changesIn, StoreClient, writeSampleData } from '../backups.ts';
 import { Members, post, program } from '../members.ts';
 import { put } from '../operator.ts';
-import { Restorable } from '../restorable.ts';
+import { RestorableStore } from '../restorable.ts';
 
 const root = mkdtempSync(join(tmpdir(), 'raftwright-scheduled-'));
 after(() => rmSync(root, { recursive: true, maxRetries: 5 }));
@@ -34,7 +34,7 @@ test('a scheduled backup equals the file from snapshot save, and its age is know
   const directory = join(root, 'one');
   const members = await Members.start(1);
   const first = await StoreClient.of(members);
-  await writtenTo(first);
+  await writeSampleData(first);
   first.close();
   members.setFlags(0, '--backup-dir', directory);
   await members.kill(0);
@@ -76,7 +76,7 @@ test('scheduled backups continue after the leader fails, stop without a quorum, 
   await members.untilLogged(last, /a backup is overdue/);
   assert.match(await doctor(members, last), /"attention","what":"n\d: a backup is overdue"/);
   await members.kill(last);
-  const restored = await Members.restored(2, directory);
+  const restored = await Members.startFromBackup(2, directory);
   const client = await StoreClient.of(restored);
   assert.equal((await client.all()).kvs[0]?.value, '1');
   client.close();
@@ -113,7 +113,7 @@ test('a rejoining member takes no scheduled backup until it has caught up', asyn
 });
 
 test('members restored from different backups report the mismatch, and work once restored from the same file', async () => {
-  const store = await Restorable.start(2);
+  const store = await RestorableStore.start(2);
   const { members } = store;
   const older = await store.backup();
   await store.put('a', '1');

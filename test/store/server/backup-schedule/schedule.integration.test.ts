@@ -11,7 +11,7 @@ import {
   parseBackupName,
 } from '../../../../src/store/server/backup/names.ts';
 import { BackupDirectory } from '../../../../src/store/server/backup-schedule/backup-directory.ts';
-import { minute, Schedules } from './scheduled.ts';
+import { minute, ScheduleFixture } from './scheduled.ts';
 
 const year = 365 * 24 * 60 * minute;
 
@@ -26,27 +26,27 @@ test('the format of backup file names is stable', () => {
 });
 
 test('scheduled backups are taken at startup and at each interval, are private to their owner, and the newest are kept', async (t) => {
-  const all = new Schedules(t);
-  const { schedule, problems } = all.start();
-  await all.pass(45 * minute);
-  assert.deepEqual(all.numbers, [5, 4, 3]);
-  assert.equal(all.names().length, 3);
+  const fixture = new ScheduleFixture(t);
+  const { schedule, problems } = fixture.start();
+  await fixture.advance(45 * minute);
+  assert.deepEqual(fixture.numbers, [5, 4, 3]);
+  assert.equal(fixture.names().length, 3);
   assert.equal(Math.round((schedule.ageMs ?? 0) / minute), 5);
-  assert.equal(statSync(all.directory).mode & 0o777, 0o700);
-  assert.equal(statSync(join(all.directory, all.names()[0] ?? '')).mode & 0o777, 0o600);
+  assert.equal(statSync(fixture.directory).mode & 0o777, 0o700);
+  assert.equal(statSync(join(fixture.directory, fixture.names()[0] ?? '')).mode & 0o777, 0o600);
   assert.deepEqual([...problems], []);
 });
 
 test("a restart neither repeats nor delays a scheduled backup, and the last backup's age is known immediately", async (t) => {
-  const all = new Schedules(t);
+  const fixture = new ScheduleFixture(t);
   for (let start = 0; start < 8; start++) {
-    const { schedule } = all.start();
-    await all.pass(0);
+    const { schedule } = fixture.start();
+    await fixture.advance(0);
     assert.equal(Math.round((schedule.ageMs ?? -minute) / minute), (3 * start) % 10);
-    await all.pass(3 * minute);
+    await fixture.advance(3 * minute);
     await schedule.stop();
   }
-  assert.deepEqual(all.numbers, [3, 2, 1]);
+  assert.deepEqual(fixture.numbers, [3, 2, 1]);
 });
 
 for (const [clocks, aheadMs] of [
@@ -54,130 +54,131 @@ for (const [clocks, aheadMs] of [
   ['differ by years', year],
 ] as const) {
   test(`members that share a backup directory do not duplicate backups when their clocks ${clocks}`, async (t) => {
-    const all = new Schedules(t);
+    const fixture = new ScheduleFixture(t);
     const members = ['a', 'b', 'c'].map((node, at) =>
-      all.start({ node, aheadMs: (at - 1) * aheadMs, takesMs: 20_000 }),
+      fixture.start({ node, aheadMs: (at - 1) * aheadMs, takesMs: 20_000 }),
     );
-    await all.pass(35 * minute);
-    assert.equal(all.authors.length, 4);
-    assert.deepEqual(all.numbers, [4, 3, 2]);
+    await fixture.advance(35 * minute);
+    assert.equal(fixture.authors.length, 4);
+    assert.deepEqual(fixture.numbers, [4, 3, 2]);
     for (const { problems } of members) assert.deepEqual([...problems], []);
   });
 }
 
 test('members with separate backup directories each take backups', async (t) => {
-  const all = new Schedules(t);
-  const directories = ['a', 'b'].map((node) => join(all.root, node));
-  for (const directory of directories) all.start({ node: directory, directory });
-  await all.pass(15 * minute);
-  for (const directory of directories) assert.equal(all.backups(directory).length, 2);
+  const fixture = new ScheduleFixture(t);
+  const directories = ['a', 'b'].map((node) => join(fixture.root, node));
+  for (const directory of directories) fixture.start({ node: directory, directory });
+  await fixture.advance(15 * minute);
+  for (const directory of directories) assert.equal(fixture.backups(directory).length, 2);
 });
 
 test('a clock jump does not affect the backup schedule', async (t) => {
-  const all = new Schedules(t);
-  const { traits } = all.start();
+  const fixture = new ScheduleFixture(t);
+  const { member } = fixture.start();
   for (const aheadMs of [0, year, -year, 0, 0]) {
-    traits.aheadMs = aheadMs;
-    await all.pass(7 * minute);
+    member.aheadMs = aheadMs;
+    await fixture.advance(7 * minute);
   }
-  assert.deepEqual(all.numbers, [4, 3, 2]);
+  assert.deepEqual(fixture.numbers, [4, 3, 2]);
 });
 
 test('a backup dated in the future neither stops the schedule nor is kept for ever', async (t) => {
-  const all = new Schedules(t);
-  const early = all.start({ aheadMs: year });
-  await all.pass(minute);
+  const fixture = new ScheduleFixture(t);
+  const early = fixture.start({ aheadMs: year });
+  await fixture.advance(minute);
   await early.schedule.stop();
-  all.start();
-  await all.pass(25 * minute);
-  assert.deepEqual(all.numbers, [4, 3, 2]);
+  fixture.start();
+  await fixture.advance(25 * minute);
+  assert.deepEqual(fixture.numbers, [4, 3, 2]);
 });
 
 test("the backup schedule never deletes another cluster's backups, so a new empty cluster cannot displace them", async (t) => {
-  const all = new Schedules(t);
-  const old = all.start();
-  await all.pass(25 * minute);
+  const fixture = new ScheduleFixture(t);
+  const old = fixture.start();
+  await fixture.advance(25 * minute);
   await old.schedule.stop();
-  for (const name of ['backup.db', `${all.names()[0]}.gz`, newDraftName('c1', authorTag('a'))])
-    writeFileSync(join(all.directory, name), '');
-  const before = all.names();
-  all.start({ cluster: 'c2', revision: 1, keep: 1 });
-  await all.pass(25 * minute);
+  for (const name of ['backup.db', `${fixture.names()[0]}.gz`, newDraftName('c1', authorTag('a'))])
+    writeFileSync(join(fixture.directory, name), '');
+  const before = fixture.names();
+  fixture.start({ cluster: 'c2', revision: 1, keep: 1 });
+  await fixture.advance(25 * minute);
   assert.deepEqual(
-    all.names().filter((name) => !name.includes('-c2-')),
+    fixture.names().filter((name) => !name.includes('-c2-')),
     before,
   );
-  assert.equal(all.names().length, before.length + 1);
+  assert.equal(fixture.names().length, before.length + 1);
 });
 
 test('a store that was rolled back keeps the backups of later revisions', async (t) => {
-  const all = new Schedules(t);
-  const { traits } = all.start({ keep: 1, revision: 100 });
-  await all.pass(minute);
-  traits.revision = 50;
-  await all.pass(24 * minute);
-  assert.deepEqual(all.numbers, [3, 1]);
-  traits.revision = 101;
-  await all.pass(10 * minute);
-  assert.deepEqual(all.numbers, [4]);
+  const fixture = new ScheduleFixture(t);
+  const { member } = fixture.start({ keep: 1, revision: 100 });
+  await fixture.advance(minute);
+  member.revision = 50;
+  await fixture.advance(24 * minute);
+  assert.deepEqual(fixture.numbers, [3, 1]);
+  member.revision = 101;
+  await fixture.advance(10 * minute);
+  assert.deepEqual(fixture.numbers, [4]);
 });
 
 test('a corrupt backup is reported and replaced, and does not count towards retention', async (t) => {
-  const all = new Schedules(t);
-  const { problems } = all.start({ keep: 2 });
-  await all.pass(11 * minute);
-  const damaged = join(all.directory, all.backups()[0]?.name ?? '');
+  const fixture = new ScheduleFixture(t);
+  const { problems } = fixture.start({ keep: 2 });
+  await fixture.advance(11 * minute);
+  const damaged = join(fixture.directory, fixture.backups()[0]?.name ?? '');
   writeFileSync(damaged, 'x', { flag: 'r+' });
-  await all.pass(minute);
+  await fixture.advance(minute);
   assert.ok(`${problems.get('backup-damaged')?.cause}`.includes(damaged));
-  assert.deepEqual(all.numbers, [3, 2, 1]);
+  assert.deepEqual(fixture.numbers, [3, 2, 1]);
   rmSync(damaged);
-  await all.pass(minute);
+  await fixture.advance(minute);
   assert.deepEqual([...problems], []);
 });
 
 test('a backup with a read error is replaced, but not reported as corrupt', async (t) => {
-  const all = new Schedules(t);
-  const first = all.start();
-  await all.pass(minute);
+  const fixture = new ScheduleFixture(t);
+  const first = fixture.start();
+  await fixture.advance(minute);
   await first.schedule.stop();
-  const [unread] = all.names();
+  const [unreadable] = fixture.names();
   t.mock.method(BackupDirectory.prototype, 'isIntact', async (name: string) => {
-    if (name === unread) throw Object.assign(new Error('EIO'), { code: 'EIO', syscall: 'read' });
+    if (name === unreadable)
+      throw Object.assign(new Error('EIO'), { code: 'EIO', syscall: 'read' });
     return true;
   });
-  const { problems } = all.start();
-  await all.pass(minute);
-  assert.deepEqual([all.numbers, [...problems]], [[2, 1], []]);
+  const { problems } = fixture.start();
+  await fixture.advance(minute);
+  assert.deepEqual([fixture.numbers, [...problems]], [[2, 1], []]);
 });
 
 test('a member takes a backup at startup if all existing backups are corrupt', async (t) => {
-  const all = new Schedules(t);
-  const first = all.start();
-  await all.pass(minute);
+  const fixture = new ScheduleFixture(t);
+  const first = fixture.start();
+  await fixture.advance(minute);
   await first.schedule.stop();
-  truncateSync(join(all.directory, all.names()[0] ?? ''), 0);
-  all.start();
-  await all.pass(0);
-  assert.deepEqual(all.numbers, [2, 1]);
+  truncateSync(join(fixture.directory, fixture.names()[0] ?? ''), 0);
+  fixture.start();
+  await fixture.advance(0);
+  assert.deepEqual(fixture.numbers, [2, 1]);
 });
 
 test('a backup that fails verification is discarded, and no older backup is deleted', async (t) => {
-  const all = new Schedules(t);
-  const { traits, problems, schedule } = all.start({ keep: 1 });
-  await all.pass(minute);
-  const before = all.names();
-  traits.writesWrong = true;
-  await all.pass(10 * minute);
-  assert.deepEqual(all.names(), before);
+  const fixture = new ScheduleFixture(t);
+  const { member, problems, schedule } = fixture.start({ keep: 1 });
+  await fixture.advance(minute);
+  const before = fixture.names();
+  member.writesWrong = true;
+  await fixture.advance(10 * minute);
+  assert.deepEqual(fixture.names(), before);
   assert.match(
     `${problems.get('backup-failed')?.cause}`,
     /failed verification when it was read back/,
   );
   assert.ok(schedule.failures > 1);
-  traits.writesWrong = false;
-  await all.pass(minute);
-  assert.deepEqual([all.numbers, [...problems]], [[2], []]);
+  member.writesWrong = false;
+  await fixture.advance(minute);
+  assert.deepEqual([fixture.numbers, [...problems]], [[2], []]);
 });
 
 for (const [cause, change] of [
@@ -185,31 +186,31 @@ for (const [cause, change] of [
   ['this member cannot reach a quorum', { hasMajority: false }],
 ] as const) {
   test(`no backup is taken, and one becomes overdue, while ${cause}`, async (t) => {
-    const all = new Schedules(t);
-    const { traits, problems } = all.start();
-    await all.pass(minute);
-    Object.assign(traits, change);
-    await all.pass(18 * minute);
+    const fixture = new ScheduleFixture(t);
+    const { member, problems } = fixture.start();
+    await fixture.advance(minute);
+    Object.assign(member, change);
+    await fixture.advance(18 * minute);
     assert.deepEqual([...problems], []);
-    await all.pass(2 * minute);
+    await fixture.advance(2 * minute);
     assert.match(`${problems.get('backup-overdue')?.cause}`, new RegExp(`2\\d minutes.*${cause}`));
-    Object.assign(traits, { blockedReason: null, hasMajority: true });
-    await all.pass(minute);
-    assert.deepEqual([all.numbers, [...problems]], [[2, 1], []]);
+    Object.assign(member, { blockedReason: null, hasMajority: true });
+    await fixture.advance(minute);
+    assert.deepEqual([fixture.numbers, [...problems]], [[2, 1], []]);
   });
 }
 
 test('a backup in progress is discarded if its member detects corruption or stops', async (t) => {
-  const all = new Schedules(t);
-  const { traits, schedule } = all.start({ takesMs: 500 });
-  await all.pass(100);
-  traits.obstacle = 'this member is damaged';
-  await all.pass(1000);
-  assert.deepEqual(all.names(), []);
-  traits.obstacle = null;
-  while (all.names().length === 0) await all.pass(100);
-  await Promise.all([schedule.stop(), all.pass(1000)]);
-  assert.deepEqual([all.names(), schedule.failures], [[], 0]);
+  const fixture = new ScheduleFixture(t);
+  const { member, schedule } = fixture.start({ takesMs: 500 });
+  await fixture.advance(100);
+  member.blockedReason = 'this member is damaged';
+  await fixture.advance(1000);
+  assert.deepEqual(fixture.names(), []);
+  member.blockedReason = null;
+  while (fixture.names().length === 0) await fixture.advance(100);
+  await Promise.all([schedule.stop(), fixture.advance(1000)]);
+  assert.deepEqual([fixture.names(), schedule.failures], [[], 0]);
 });
 
 for (const [whose, author, isConnected, withinMs] of [
@@ -218,64 +219,64 @@ for (const [whose, author, isConnected, withinMs] of [
   ['a member that has stopped writing it', 'b', true, 3 * minute],
 ] as const) {
   test(`the schedule deletes an unfinished backup left by ${whose}`, async (t) => {
-    const all = new Schedules(t);
-    mkdirSync(all.directory, { recursive: true });
-    writeFileSync(join(all.directory, newDraftName('c1', authorTag(author))), 'half');
-    all.start({ isConnected });
-    await all.pass(withinMs);
-    assert.deepEqual([all.numbers, all.names().length], [[1], 1]);
+    const fixture = new ScheduleFixture(t);
+    mkdirSync(fixture.directory, { recursive: true });
+    writeFileSync(join(fixture.directory, newDraftName('c1', authorTag(author))), 'half');
+    fixture.start({ isConnected });
+    await fixture.advance(withinMs);
+    assert.deepEqual([fixture.numbers, fixture.names().length], [[1], 1]);
   });
 }
 
 test("a slow member's unfinished backup is not deleted, even if its peers cannot reach it", async (t) => {
-  const all = new Schedules(t);
-  all.start({ takesMs: minute });
-  await all.pass(0);
-  all.start({ node: 'b', isConnected: false });
-  await all.pass(2 * minute);
-  assert.deepEqual([all.authors, all.numbers], [['a'], [1]]);
+  const fixture = new ScheduleFixture(t);
+  fixture.start({ takesMs: minute });
+  await fixture.advance(0);
+  fixture.start({ node: 'b', isConnected: false });
+  await fixture.advance(2 * minute);
+  assert.deepEqual([fixture.authors, fixture.numbers], [['a'], [1]]);
 });
 
 test('lowering --backup-keep lets scheduled backups resume on a full disk', async (t) => {
-  const all = new Schedules(t);
-  const availableSpace = async (): Promise<number> => 10_000 * (3 - all.numbers.length);
-  const full = all.start({ availableSpace });
-  await all.pass(31 * minute);
-  assert.deepEqual(all.numbers, [3, 2, 1]);
+  const fixture = new ScheduleFixture(t);
+  const availableSpace = async (): Promise<number> => 10_000 * (3 - fixture.numbers.length);
+  const full = fixture.start({ availableSpace });
+  await fixture.advance(31 * minute);
+  assert.deepEqual(fixture.numbers, [3, 2, 1]);
   assert.match(`${full.problems.get('backup-failed')?.remedy}`, /lower --backup-keep/);
   await full.schedule.stop();
-  const { problems } = all.start({ availableSpace, keep: 2 });
-  await all.pass(minute);
-  assert.deepEqual([all.numbers, [...problems]], [[4, 3], []]);
+  const { problems } = fixture.start({ availableSpace, keep: 2 });
+  await fixture.advance(minute);
+  assert.deepEqual([fixture.numbers, [...problems]], [[4, 3], []]);
 });
 
 test('a backup path that is not a directory is reported until it is fixed', async (t) => {
-  const all = new Schedules(t);
-  writeFileSync(join(all.root, 'some'), '');
-  const { problems } = all.start();
-  await all.pass(minute);
+  const fixture = new ScheduleFixture(t);
+  writeFileSync(join(fixture.root, 'some'), '');
+  const { problems } = fixture.start();
+  await fixture.advance(minute);
   assert.match(`${problems.get('backup-failed')?.remedy}`, /correct the path/);
-  rmSync(join(all.root, 'some'));
-  await all.pass(minute);
-  assert.deepEqual([all.numbers, [...problems]], [[1], []]);
+  rmSync(join(fixture.root, 'some'));
+  await fixture.advance(minute);
+  assert.deepEqual([fixture.numbers, [...problems]], [[1], []]);
 });
 
 test('a hanging backup directory aborts the backup, and gets no further I/O until it responds', async (t) => {
-  const all = new Schedules(t);
-  const answers: ((bytes: number) => void)[] = [];
-  const { traits, problems } = all.start({
+  const fixture = new ScheduleFixture(t);
+  const resolvers: ((bytes: number) => void)[] = [];
+  const { member, problems } = fixture.start({
     availableSpace: () =>
       new Promise((resolve) => {
-        answers.push(resolve);
-        all.isHanging = true;
+        resolvers.push(resolve);
+        fixture.isHanging = true;
       }),
   });
-  await all.pass(8 * minute);
+  await fixture.advance(8 * minute);
   assert.match(`${problems.get('backup-failed')?.cause}`, /has not responded for more than 30/);
-  assert.equal(answers.length, 1);
-  traits.availableSpace = async () => 1e9;
-  all.isHanging = false;
-  answers[0]?.(1e9);
-  await all.pass(minute);
-  assert.deepEqual([all.numbers, all.names().length, [...problems]], [[1], 1, []]);
+  assert.equal(resolvers.length, 1);
+  member.availableSpace = async () => 1e9;
+  fixture.isHanging = false;
+  resolvers[0]?.(1e9);
+  await fixture.advance(minute);
+  assert.deepEqual([fixture.numbers, fixture.names().length, [...problems]], [[1], 1, []]);
 });

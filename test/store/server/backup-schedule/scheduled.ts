@@ -24,7 +24,7 @@ import { wait } from '../../../../src/store/server/pauses.ts';
 export const minute = 60_000;
 
 /** The properties of a fake member, which a test may change at any time. */
-export interface Traits {
+export interface FakeMember {
   node: string;
   directory: string;
   cluster: string;
@@ -35,7 +35,7 @@ export interface Traits {
   /** How long a backup takes. */
   takesMs: number;
   /** Why the member must not take a backup, or null if it may. */
-  obstacle: string | null;
+  blockedReason: string | null;
   hasMajority: boolean;
   isConnected: boolean;
   /** Whether the member's disk corrupts writes. */
@@ -43,14 +43,14 @@ export interface Traits {
   availableSpace: () => Promise<number>;
 }
 
-export interface Scheduled {
-  readonly traits: Traits;
+export interface RunningSchedule {
+  readonly member: FakeMember;
   readonly schedule: BackupSchedule;
   readonly problems: ReadonlyMap<string, Problem>;
 }
 
 /** A test fixture that runs backup schedules, each with an interval of ten minutes. */
-export class Schedules {
+export class ScheduleFixture {
   readonly root: string = mkdtempSync(join(tmpdir(), 'raftwright-schedule-'));
   readonly directory: string = join(this.root, 'some', 'backups');
   /** For each backup that was started, the node that started it. */
@@ -65,50 +65,50 @@ export class Schedules {
     t.after(() => rmSync(this.root, { recursive: true }));
   }
 
-  start(changes: Partial<Traits> = {}): Scheduled {
-    const traits: Traits = {
+  start(changes: Partial<FakeMember> = {}): RunningSchedule {
+    const member: FakeMember = {
       ...{ node: 'a', directory: this.directory, cluster: 'c1', keep: 3, revision: 5 },
-      ...{ aheadMs: 0, takesMs: 0, obstacle: null, hasMajority: true, isConnected: true },
+      ...{ aheadMs: 0, takesMs: 0, blockedReason: null, hasMajority: true, isConnected: true },
       ...{ writesWrong: false, availableSpace: async () => 1e9 },
       ...changes,
     };
     const problems = new Map<string, Problem>();
     const schedule = new BackupSchedule({
-      flags: { directory: traits.directory, intervalMs: 10 * minute, keep: traits.keep },
-      source: this.#sourceOf(traits),
-      availableSpace: () => traits.availableSpace(),
-      clock: this.#watchingClock(),
+      flags: { directory: member.directory, intervalMs: 10 * minute, keep: member.keep },
+      source: this.#sourceOf(member),
+      availableSpace: () => member.availableSpace(),
+      clock: this.#trackingClock(),
       loop: { ...realLoop, now: () => 0 },
-      timeOfDayMs: () => Date.UTC(2030, 0, 1) + this.#clock.now() + traits.aheadMs,
+      timeOfDayMs: () => Date.UTC(2030, 0, 1) + this.#clock.now() + member.aheadMs,
       log: () => {},
       problems: { set: (key, it) => void (it ? problems.set(key, it) : problems.delete(key)) },
     });
-    return { traits, schedule, problems };
+    return { member, schedule, problems };
   }
 
-  #sourceOf(traits: Traits): BackupSource {
+  #sourceOf(member: FakeMember): BackupSource {
     return {
-      author: authorTag(traits.node),
-      cluster: () => traits.cluster,
-      isConnectedTo: () => traits.isConnected,
-      blockedReason: () => traits.obstacle,
-      catchUp: async () => traits.hasMajority,
+      author: authorTag(member.node),
+      cluster: () => member.cluster,
+      isConnectedTo: () => member.isConnected,
+      blockedReason: () => member.blockedReason,
+      catchUp: async () => member.hasMajority,
       take: async (send, pause) => {
-        this.authors.push(traits.node);
-        const contents = Buffer.alloc(8192, traits.node);
-        await send(traits.writesWrong ? Buffer.alloc(8192) : contents, 0);
-        if (traits.takesMs > 0) await wait(this.#clock, traits.takesMs);
+        this.authors.push(member.node);
+        const contents = Buffer.alloc(8192, member.node);
+        await send(member.writesWrong ? Buffer.alloc(8192) : contents, 0);
+        if (member.takesMs > 0) await wait(this.#clock, member.takesMs);
         await pause();
         await send(createHash('sha256').update(contents).digest(), 0);
-        return { revision: traits.revision, appliedIndex: 1 };
+        return { revision: member.revision, appliedIndex: 1 };
       },
     };
   }
 
   /** Wraps the virtual clock to track pending file system calls. */
-  #watchingClock(): Clock {
+  #trackingClock(): Clock {
     const clock = this.#clock;
-    const during = (work: unknown): void => {
+    const track = (work: unknown): void => {
       if (!(work instanceof Promise)) return;
       this.#calls.add(work);
       void work.finally(() => this.#calls.delete(work));
@@ -116,7 +116,7 @@ export class Schedules {
     return {
       now: () => clock.now(),
       defer: (action) => clock.defer(action),
-      every: (ms, action) => clock.every(ms, () => during(action())),
+      every: (ms, action) => clock.every(ms, () => track(action())),
       after: (ms, action) => {
         const cancel = clock.after(ms, action);
         if (ms === callTimeoutMs) this.#calls.add(cancel);
@@ -128,7 +128,7 @@ export class Schedules {
     };
   }
 
-  async pass(ms: number): Promise<void> {
+  async advance(ms: number): Promise<void> {
     const endMs = this.#clock.now() + ms;
     do {
       do await nextTurn();

@@ -12,7 +12,7 @@ import { watchCreateRequest, watchRequest } from '../../../../src/store/api/watc
 import { run } from '../../../support/process.ts';
 import { changesIn } from '../backups.ts';
 import { post, program } from '../members.ts';
-import { Restorable, root } from '../restorable.ts';
+import { RestorableStore, root } from '../restorable.ts';
 
 const directory = mkdtempSync(join(tmpdir(), 'raftwright-alone-'));
 after(() => rmSync(directory, { recursive: true }));
@@ -20,17 +20,17 @@ const secret = join(directory, 'secret');
 writeFileSync(secret, randomBytes(32));
 
 /** Starts two members with authentication enabled and one key stored, and stops the second. */
-async function alone(flags: readonly string[] = []): Promise<Restorable> {
-  const store = await Restorable.start(2, flags);
+async function startWithoutQuorum(flags: readonly string[] = []): Promise<RestorableStore> {
+  const store = await RestorableStore.start(2, flags);
   await store.put('a', '1');
-  await store.enableUsers();
+  await store.enableAuth();
   await store.logIn();
   await store.members.kill(1);
   return store;
 }
 
 /** Retries, because on a slow machine a login may time out before the member notices that it has no leader. */
-async function logIn({ members }: Restorable): Promise<string> {
+async function logIn({ members }: RestorableStore): Promise<string> {
   for (;;) {
     const { body } = await post(members.ports[0], 'auth/authenticate', root);
     if (!/timed out|no leader/.test(String(body['message']))) {
@@ -42,7 +42,7 @@ async function logIn({ members }: Restorable): Promise<string> {
 for (const tokens of ['simple', `jwt,sign-method=HS256,priv-key=${secret},ttl=1h`]) {
   const kind = tokens.split(',')[0];
   test(`root can take a backup without a quorum, using ${kind} tokens`, async () => {
-    const store = await alone(['--auth-token', tokens]);
+    const store = await startWithoutQuorum(['--auth-token', tokens]);
     const { members } = store;
     const wrong = post(members.ports[0], 'auth/authenticate', { ...root, password: 'wrong' });
     const path = join(directory, `${kind}.db`);
@@ -66,7 +66,7 @@ for (const tokens of ['simple', `jwt,sign-method=HS256,priv-key=${secret},ttl=1h
 }
 
 test("etcd's client is forced to re-authenticate when it watches with another member's token", async () => {
-  const store = await alone();
+  const store = await startWithoutQuorum();
   const token = await logIn(store);
   await store.members.restart(1);
   const client = await GrpcClient.connect(store.members.ports[1] ?? 0);
@@ -81,7 +81,7 @@ test("etcd's client is forced to re-authenticate when it watches with another me
 });
 
 test('a member restarted without a quorum rejects a backup request and explains what to do', async () => {
-  const store = await alone();
+  const store = await startWithoutQuorum();
   const { members } = store;
   await members.kill(0);
   await members.restart(0, /serving client traffic/);

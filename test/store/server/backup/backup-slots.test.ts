@@ -25,7 +25,7 @@ import { Member } from '../../../../src/store/server/member/member.ts';
 import { keyspaceInMemory } from '../../mvcc/in-memory.ts';
 import { putOf } from '../../mvcc/requests.ts';
 
-class Client {
+class FakeBackupClient {
   readonly timeoutMs = Number.POSITIVE_INFINITY;
   isReading: boolean;
   waitingBytes = 0;
@@ -55,7 +55,7 @@ class Client {
 }
 
 /** A member with 2 MB of values, which sends one backup at a time. */
-async function started() {
+async function setUp() {
   const machine = new StoreMachine(keyspaceInMemory);
   for (let at = 0; at < 20; at++)
     runSync(machine.keyspace.put(putOf(`${at}`, 'x'.repeat(100_000))));
@@ -74,8 +74,8 @@ async function started() {
   const member = new Member({ node, cluster: 'x', replica, machine });
   member.hasCaughtUp = true;
   const clock = new VirtualClock();
-  const noted: string[] = [];
-  const problems = { note: (key: string) => void noted.push(key) };
+  const problemKeys: string[] = [];
+  const problems = { note: (key: string) => void problemKeys.push(key) };
   const [method] = Object.values(
     snapshotService(member, {
       clock,
@@ -86,47 +86,47 @@ async function started() {
     }),
   );
   assert.ok(method?.kind === 'stream');
-  const ask = async (isReading: boolean, messages = 1): Promise<Client> => {
-    const client = new Client(isReading);
+  const requestBackup = async (isReading: boolean, messages = 1): Promise<FakeBackupClient> => {
+    const client = new FakeBackupClient(isReading);
     const receiver = method.handle(client as unknown as StreamCall);
     for (let at = 0; at < messages; at++) receiver.onMessage(Buffer.alloc(0));
     await replica.submit({ kind: 'query', query: () => {} }, 1e9);
     return client;
   };
   /** Advances virtual time while letting the event loop run. */
-  const until = async (isThere: () => boolean): Promise<void> => {
-    while (!isThere()) {
+  const until = async (condition: () => boolean): Promise<void> => {
+    while (!condition()) {
       await nextTurn();
       clock.runNext(clock.now() + 100);
     }
   };
-  return { clock, noted, ask, until };
+  return { clock, noted: problemKeys, ask: requestBackup, until };
 }
 
 test('a backup pauses if its client stops reading, and is aborted in favour of a queued backup request', async () => {
-  const { clock, noted, ask, until } = await started();
-  const stalled = await ask(false);
+  const { clock, noted: problemKeys, ask: requestBackup, until } = await setUp();
+  const stalled = await requestBackup(false);
   await until(() => clock.now() > 60_000);
   assert.equal(stalled.outcome, null);
   assert.ok(stalled.sentBytes < 300_000);
-  const reading = await ask(true);
+  const reading = await requestBackup(true);
   await until(() => reading.isOver);
   assert.equal(reading.outcome, 'complete');
   assert.match(`${stalled.outcome}`, /has read nothing for \d+ seconds/);
-  assert.deepEqual(noted, ['backup-unread']);
+  assert.deepEqual(problemKeys, ['backup-unread']);
 });
 
 test('a backup is aborted after its client reads nothing for five minutes', async () => {
-  const { ask, until } = await started();
-  const stalled = await ask(false);
+  const { ask: requestBackup, until } = await setUp();
+  const stalled = await requestBackup(false);
   await until(() => stalled.isOver);
   assert.match(`${stalled.outcome}`, /has read nothing for 300 seconds/);
 });
 
 test('a backup is not aborted while its client keeps reading slowly', async () => {
-  const { clock, ask, until } = await started();
-  const slow = await ask(false);
-  const waiting = await ask(true);
+  const { clock, ask: requestBackup, until } = await setUp();
+  const slow = await requestBackup(false);
+  const waiting = await requestBackup(true);
   clock.every(5000, () => {
     slow.waitingBytes = Math.max(0, slow.waitingBytes - 100_000);
   });
@@ -135,14 +135,14 @@ test('a backup is not aborted while its client keeps reading slowly', async () =
 });
 
 test('up to eight backup requests are queued, further requests are rejected, and cancelled requests leave the queue', async () => {
-  const { ask, until } = await started();
-  const clients = [await ask(false)];
-  for (let at = 0; at < 9; at++) clients.push(await ask(true));
+  const { ask: requestBackup, until } = await setUp();
+  const clients = [await requestBackup(false)];
+  for (let at = 0; at < 9; at++) clients.push(await requestBackup(true));
   const refused = clients.pop();
   assert.equal(refused?.outcome, 'etcdserver: too many requests');
   assert.ok(clients.slice(1).every(({ sentBytes, isOver }) => sentBytes === 0 && !isOver));
   for (const client of clients.splice(0, 8).reverse()) client.fail(new Error('gone'));
-  clients.push(await ask(true, 3));
+  clients.push(await requestBackup(true, 3));
   await until(() => clients.every(({ isOver }) => isOver));
   assert.deepEqual(
     clients.map(({ outcome }) => outcome),

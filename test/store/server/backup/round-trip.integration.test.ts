@@ -69,13 +69,13 @@ async function copyInSteps(versions: Versions): Promise<Versions> {
 }
 
 /** Restores a backup of a keyspace, and copies the result from the engine to memory. */
-async function restored(keyspace: Keyspace, newestOnly = false): Promise<Keyspace> {
+async function backUpAndRestore(keyspace: Keyspace, newestOnly = false): Promise<Keyspace> {
   const path = join(directory, 'backup');
   const file = await backupOf(keyspace);
   writeFileSync(path, file);
-  const loading = { directory: mkdtempSync(path), newestOnly, sortBytes, onProgress() {} };
+  const loadOptions = { directory: mkdtempSync(path), newestOnly, sortBytes, onProgress() {} };
   return readBackup(path, {}, async (backup) => {
-    const { machine, files, leases, keyCount } = await loadBackup(backup, loading);
+    const { machine, files, leases, keyCount } = await loadBackup(backup, loadOptions);
     const { versions, revision, compactRevision, bytes, databaseBytes } = machine.keyspace;
     assert.ok(versions instanceof EngineVersions);
     const copy = new Keyspace(await copyInSteps(versions));
@@ -131,7 +131,7 @@ function randomStore(random: Random): Keyspace {
 test('a backup contains every uncompacted revision and event of the store', async () => {
   for (let seed = 1; seed <= (isDeep ? 300 : 12); seed++) {
     const keyspace = randomStore(createRandom(seed));
-    const copy = await restored(keyspace);
+    const copy = await backUpAndRestore(keyspace);
     for (let revision = keyspace.compactRevision; revision <= keyspace.revision; revision++) {
       const request = rangeOf('\0', '\0', { revision });
       assert.deepEqual(
@@ -162,7 +162,7 @@ test('a key that was deleted and recreated in one transaction can be overwritten
   const deletion = operationOf({ requestDeleteRange: { key: 'a', rangeEnd: '\0', prevKv: false } });
   const success = [deletion, operationOf({ requestPut: putOf('a', 'second') })];
   runSync(keyspace.transact(txnOf({ success })));
-  const [expected, found] = [keyspace, await restored(keyspace)].map((each) => {
+  const [expected, found] = [keyspace, await backUpAndRestore(keyspace)].map((each) => {
     runSync(each.put(putOf('a', 'third')));
     return [each.bytes, each.view().old.read(everything, 10)];
   });
@@ -172,7 +172,7 @@ test('a key that was deleted and recreated in one transaction can be overwritten
 test('a restore can load only the latest revision, without history', async () => {
   for (let seed = 1; seed <= 5; seed++) {
     const keyspace = randomStore(createRandom(seed));
-    const copy = await restored(keyspace, true);
+    const copy = await backUpAndRestore(keyspace, true);
     assert.deepEqual(rangeIn(copy, rangeOf('\0', '\0')), rangeIn(keyspace, rangeOf('\0', '\0')));
     assert.equal(countIn(copy, 'old'), 0);
     assert.equal(countIn(copy, 'changes'), 0);
@@ -182,20 +182,20 @@ test('a restore can load only the latest revision, without history', async () =>
 test('the external sort returns all strings in order on every read, and leaves no temporary file', async () => {
   const random = createRandom(1);
   const character = (): string => '\0\x01a\x80\xff'[nextInteger(random, 0, 5)] ?? '';
-  const texts = Array.from({ length: 5000 }, (_, at) =>
+  const strings = Array.from({ length: 5000 }, (_, at) =>
     Array.from({ length: at % 1000 === 0 ? 70_000 : at % 9 }, character).join(''),
   );
   for (const runBytes of [2000, 100_000, 1e9]) {
-    const own = mkdtempSync(join(directory, 'sort-'));
-    const sort = new ExternalSort(blockingTempFile(own), runBytes);
-    for (const text of texts) runSync(sort.add(text));
+    const sortDirectory = mkdtempSync(join(directory, 'sort-'));
+    const sort = new ExternalSort(blockingTempFile(sortDirectory), runBytes);
+    for (const text of strings) runSync(sort.add(text));
     runSync(sort.finish());
     for (const read of [sort.reader(), sort.reader()]) {
       const found: string[] = [];
       for (let part = runSync(read()); part.length > 0; part = runSync(read())) found.push(...part);
-      assert.deepEqual(found, texts.toSorted());
+      assert.deepEqual(found, strings.toSorted());
     }
-    assert.deepEqual(readdirSync(own), []);
+    assert.deepEqual(readdirSync(sortDirectory), []);
     await sort.close();
   }
 });

@@ -43,12 +43,12 @@ import { keyspaceInMemory } from '../../mvcc/in-memory.ts';
 import { countIn, operationOf, putOf } from '../../mvcc/requests.ts';
 import { StoreClient } from '../backups.ts';
 import { Members } from '../members.ts';
-import { accountOf, clientsOf } from '../net/accounts.ts';
+import { admitClient, clientsOf } from '../net/accounts.ts';
 import { raiseLevelCommand } from '../raise-level.ts';
 
 const timedOut = 'etcdserver: request timed out';
 
-interface Submitted {
+interface SubmittedBatch {
   readonly writes: number;
   readonly timeoutMs: number;
   readonly bytes: number;
@@ -62,7 +62,7 @@ interface Submitted {
 function setUp({ isNew = true, applyDelayMs = 0 } = {}) {
   const machine = new StoreMachine(keyspaceInMemory);
   if (isNew) machine.apply(raiseLevelCommand);
-  const log: Submitted[] = [];
+  const log: SubmittedBatch[] = [];
   const replica = {
     status: () => ({ currentTerm: 1 }),
     patienceMs: () => 0,
@@ -113,7 +113,7 @@ function setUp({ isNew = true, applyDelayMs = 0 } = {}) {
 test('writes of all kinds are batched into one log command, and each gets its own result', async () => {
   const { machine, write, put, sizes, commitAll } = setUp();
   const success = [operationOf({ requestPut: putOf('c', '3') })];
-  const answers = Promise.all([
+  const responses = Promise.all([
     put({ key: 'a', value: '1' }),
     put({ key: 'b', lease: 7n }),
     write(commandKinds.leaseGrant, leaseGrantRequest.encode({ ID: 7n, TTL: 60 })),
@@ -123,7 +123,7 @@ test('writes of all kinds are batched into one log command, and each gets its ow
     write(commandKinds.leaseRevoke, leaseRequest.encode({ ID: 7n })),
   ]);
   await commitAll();
-  assert.deepEqual(await answers, [2, 'etcdserver: requested lease not found', 2, 3, 4, 5, 6]);
+  assert.deepEqual(await responses, [2, 'etcdserver: requested lease not found', 2, 3, 4, 5, 6]);
   assert.deepEqual(await sizes(), [7]);
   assert.equal(countIn(machine.keyspace, 'live'), 1);
 });
@@ -136,7 +136,7 @@ test('each write in a batch is authorized for its own user', async () => {
   access.grantRole('root', 'root');
   access.enable();
   const as = (user: string) => ({ identity: { user, since: null } });
-  const answers = Promise.all([
+  const responses = Promise.all([
     put({ key: 'a' }, as('root')),
     put({ key: 'b' }, as('anna')),
     put({ key: 'c' }),
@@ -144,7 +144,7 @@ test('each write in a batch is authorized for its own user', async () => {
   ]);
   await commitAll();
   const refused = ['etcdserver: permission denied', 'etcdserver: user name is empty'];
-  assert.deepEqual(await answers, [2, ...refused, 3]);
+  assert.deepEqual(await responses, [2, ...refused, 3]);
   assert.deepEqual(await sizes(), [4]);
 });
 
@@ -182,7 +182,7 @@ test('a write is not proposed if it was cancelled, or its deadline passed before
 
 test('while applying the log falls behind, new writes are queued instead of proposed, and excess writes are rejected', async () => {
   const { log, time, put, sizes } = setUp({ applyDelayMs: 400 });
-  const from = { timeoutMs: 2000, account: accountOf(clientsOf()) };
+  const from = { timeoutMs: 2000, account: admitClient(clientsOf()) };
   for (let count = 0; count < 1000; count++) void put({ key: 'a' }, from);
   for (let committed = 0; committed < 6; committed++) {
     await sizes();
@@ -197,9 +197,9 @@ test('while applying the log falls behind, new writes are queued instead of prop
 
 test('a small write does not overtake a medium one that was sent just before it', async () => {
   const { put, commitAll } = setUp();
-  const answers = Promise.all([put({ key: 'a', value: 'x'.repeat(50_000) }), put({ key: 'a' })]);
+  const responses = Promise.all([put({ key: 'a', value: 'x'.repeat(50_000) }), put({ key: 'a' })]);
   await commitAll();
-  assert.deepEqual(await answers, [2, 3]);
+  assert.deepEqual(await responses, [2, 3]);
 });
 
 test('the key deletion after a failed Lock call does not wait behind queued writes from the same connection', async (t) => {
@@ -208,7 +208,7 @@ test('the key deletion after a failed Lock call does not wait behind queued writ
   t.mock.method(member, 'query', (_: unknown, call: RequestContext) =>
     call.fail({ code: 14, message: timedOut }),
   );
-  const from = { account: accountOf(clientsOf()) };
+  const from = { account: admitClient(clientsOf()) };
   const locks = new Locks({ member } as LocksOptions).as(from);
   const failing = assert.rejects(locks.acquire('lock', 7n, '', new AbortController().signal));
   await sizes();
@@ -228,9 +228,9 @@ test('write batches stay within the size limit for any number of writes', async 
   for (const value of ['', 'x'.repeat(2000)]) {
     const { log, put, commitAll } = setUp();
     const revisions = Array.from({ length: 200 }, (_, at) => 2 + at);
-    const answers = Promise.all(revisions.map((revision) => put({ key: `${revision}`, value })));
+    const responses = Promise.all(revisions.map((revision) => put({ key: `${revision}`, value })));
     await commitAll();
-    assert.deepEqual(await answers, revisions);
+    assert.deepEqual(await responses, revisions);
     assert.ok(log.length < 40 && log.every(({ bytes }) => bytes <= defaultThresholds.batchBytes));
   }
 });
@@ -238,23 +238,26 @@ test('write batches stay within the size limit for any number of writes', async 
 integrationTest(
   'excess pending writes of one connection are rejected without affecting other connections',
   async () => {
-    for (const [value, most] of [
+    for (const [value, limit] of [
       ['', 10_000],
       ['x'.repeat(2 ** 20), 128],
     ] as const) {
       const { put, commitAll } = setUp();
       const clients = clientsOf();
-      const [greedy, modest] = [{ account: accountOf(clients) }, { account: accountOf(clients) }];
-      for (let left = most; left > 0; left--) void put({ key: 'a', value }, greedy);
-      assert.equal(await put({ key: 'b', value }, greedy), 'etcdserver: too many requests');
-      const [first] = await Promise.all([put({ key: 'b', value }, modest), commitAll()]);
-      const [second] = await Promise.all([put({ key: 'b', value }, greedy), commitAll()]);
+      const [heavyClient, lightClient] = [
+        { account: admitClient(clients) },
+        { account: admitClient(clients) },
+      ];
+      for (let left = limit; left > 0; left--) void put({ key: 'a', value }, heavyClient);
+      assert.equal(await put({ key: 'b', value }, heavyClient), 'etcdserver: too many requests');
+      const [first] = await Promise.all([put({ key: 'b', value }, lightClient), commitAll()]);
+      const [second] = await Promise.all([put({ key: 'b', value }, heavyClient), commitAll()]);
       assert.ok(
-        Number(first) < most / 2,
+        Number(first) < limit / 2,
         "the second connection must not wait for all of the first connection's writes",
       );
-      assert.ok(Number(second) > most);
-      assert.equal(greedy.account.requests.pool.heldBytes, 0);
+      assert.ok(Number(second) > limit);
+      assert.equal(heavyClient.account.requests.pool.heldBytes, 0);
     }
   },
 );
@@ -267,10 +270,10 @@ test("while any member's version lacks batching, each write is proposed immediat
 
 test('if the outcome of a write batch is unknown, every write in it reports an unknown outcome', async () => {
   const { log, put, sizes } = setUp();
-  const answers = Promise.all([put({ key: 'a' }), put({ key: 'b' })]);
+  const responses = Promise.all([put({ key: 'a' }), put({ key: 'b' })]);
   assert.deepEqual(await sizes(), [2]);
   log[0]?.lose();
-  assert.deepEqual(await answers, [timedOut, timedOut]);
+  assert.deepEqual(await responses, [timedOut, timedOut]);
 });
 
 test('a write batch uses the latest deadline of its writes, and omits expired writes', async () => {
@@ -299,9 +302,9 @@ test('a write that was queued for long does not shorten the timeout of a new wri
 test('a malformed batch result leaves the outcome of its writes unknown', async () => {
   const { machine, put, commitAll } = setUp();
   machine.apply = () => Uint8Array.of(9, 0);
-  const answers = Promise.all([put({ key: 'a' }), put({ key: 'b' })]);
+  const responses = Promise.all([put({ key: 'a' }), put({ key: 'b' })]);
   await commitAll();
-  assert.deepEqual(await answers, [timedOut, timedOut]);
+  assert.deepEqual(await responses, [timedOut, timedOut]);
 });
 
 /** Opens a state machine that defers range deletions of more than four keys. */
@@ -314,8 +317,8 @@ async function openMachine(loop = realLoop) {
     await machine.prepare();
     const result = machine.applyInSteps(batch);
     const results = resultsIn(await result, commands.length);
-    const answers = results.map((each) => decodeResult(each as Uint8Array));
-    return { isAtOnce: !(result instanceof Promise), answers };
+    const responses = results.map((each) => decodeResult(each as Uint8Array));
+    return { isAtOnce: !(result instanceof Promise), answers: responses };
   };
   await apply([raiseLevelCommand]);
   return { state, machine, apply };
@@ -331,9 +334,9 @@ test('small range deletions in one write batch are deferred once their total key
   const { state, machine, apply } = await openMachine();
   const keys = [...'abcde'].flatMap((prefix) => [`${prefix}1`, `${prefix}2`]);
   await apply(keys.map((key) => putCommand({ key })));
-  const { answers } = await apply([...'abcde'].map(deletionOf));
+  const { answers: responses } = await apply([...'abcde'].map(deletionOf));
   assert.deepEqual(
-    answers.map(({ revision, body }) => [revision, deleteRangeResponse.decode(body).deleted]),
+    responses.map(({ revision, body }) => [revision, deleteRangeResponse.decode(body).deleted]),
     [12, 13, 14, 15, 16].map((revision) => [revision, 2]),
   );
   assert.deepEqual(
@@ -349,10 +352,12 @@ test('a write batch is applied synchronously, but yields to the event loop if it
   const keys = [...'abcdefgh'];
   assert.equal((await apply(keys.map((key) => putCommand({ key, value: key })))).isAtOnce, true);
   stepMs = 2;
-  const { isAtOnce, answers } = await apply(keys.map((key) => putCommand({ key, prevKv: true })));
+  const { isAtOnce, answers: responses } = await apply(
+    keys.map((key) => putCommand({ key, prevKv: true })),
+  );
   assert.equal(isAtOnce, false);
   assert.deepEqual(
-    answers.map(({ body }) => putResponse.decode(body).prevKv?.value),
+    responses.map(({ body }) => putResponse.decode(body).prevKv?.value),
     keys,
   );
   await state.close();
@@ -389,11 +394,11 @@ integrationTest(
   async () => {
     const members = await Members.start(3);
     const all = [0, 1, 2];
-    const told = new Map<string, number | undefined>();
+    const returnedRevisions = new Map<string, number | undefined>();
     const write = async (at: number): Promise<void> => {
       const client = await StoreClient.of(members, at);
       const put = async (key: string): Promise<void> => {
-        told.set(key, putResponse.decode(await client.put(key, key)).header?.revision);
+        returnedRevisions.set(key, putResponse.decode(await client.put(key, key)).header?.revision);
       };
       for (let round = 0; round < 20; round++) {
         await Promise.all(
@@ -408,12 +413,15 @@ integrationTest(
     const client = await StoreClient.of(members);
     const { kvs } = await client.all();
     client.close();
-    assert.deepEqual(new Map(kvs.map(({ value, modRevision }) => [value, modRevision])), told);
+    assert.deepEqual(
+      new Map(kvs.map(({ value, modRevision }) => [value, modRevision])),
+      returnedRevisions,
+    );
   },
 );
 
 integrationTest('a member opens a log that contains the legacy multi-put command', async () => {
-  const members = await Members.continued(repositoryFile('test/store/server/member-of-level-2'));
+  const members = await Members.startOnCopy(repositoryFile('test/store/server/member-of-level-2'));
   const client = await StoreClient.of(members);
   const { kvs, revision } = await client.all();
   client.close();

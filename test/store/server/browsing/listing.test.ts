@@ -9,13 +9,15 @@ import { keyspaceInMemory } from '../../mvcc/in-memory.ts';
 import { putOf } from '../../mvcc/requests.ts';
 
 test('a paginated key listing returns each readable key and folder exactly once', async () => {
-  let mostPages = 0;
+  let maxPages = 0;
   for (let seed = 1; seed <= 40; seed++) {
     const random = createRandom(seed);
     const pick = (from: string): string => from.charAt(nextInteger(random, 0, from.length));
-    const word = (most: number): string =>
-      Array.from({ length: nextInteger(random, 1, most + 1) }, () => pick('\0./0ab\xff')).join('');
-    const keys = [...new Set(Array.from({ length: 800 }, () => word(5)))].sort();
+    const randomKey = (maxLength: number): string =>
+      Array.from({ length: nextInteger(random, 1, maxLength + 1) }, () => pick('\0./0ab\xff')).join(
+        '',
+      );
+    const keys = [...new Set(Array.from({ length: 800 }, () => randomKey(5)))].sort();
     const keyspace = keyspaceInMemory();
     for (const key of keys) runSync(keyspace.put(putOf(key)));
     const access = new AccessControl();
@@ -25,7 +27,7 @@ test('a paginated key listing returns each readable key and folder exactly once'
     access.grantRole('ann', 'some');
     access.enable();
     for (let left = seed % 6; left > 0; left--) {
-      const [key, end] = [word(3), word(3)];
+      const [key, end] = [randomKey(3), randomKey(3)];
       const permType = pick('rrw') === 'r' ? permissionTypes.read : permissionTypes.write;
       access.grantPermission('some', {
         key,
@@ -33,7 +35,7 @@ test('a paginated key listing returns each readable key and folder exactly once'
         permType,
       });
     }
-    const prefix = seed % 2 === 0 ? '' : word(2);
+    const prefix = seed % 2 === 0 ? '' : randomKey(2);
     const expected = new Map<string, number>();
     for (const key of keys) {
       if (!key.startsWith(prefix) || !access.mayRead('ann', { key, rangeEnd: '' })) continue;
@@ -56,9 +58,9 @@ test('a paginated key listing returns each readable key and folder exactly once'
 
     assert.deepEqual(found, [...expected], `seed ${seed}`);
     assert.equal(pages, Math.ceil(found.length / 100) || 1);
-    mostPages = Math.max(mostPages, pages);
+    maxPages = Math.max(maxPages, pages);
   }
-  assert.ok(mostPages > 2);
+  assert.ok(maxPages > 2);
 });
 
 test('a key listing page stays small with long keys and values, and does not scan inside folders', async () => {
@@ -68,8 +70,8 @@ test('a key listing page stays small with long keys and values, and does not sca
     runSync(keyspace.put(putOf(`b${at}`.padEnd(100_000), 'v'.repeat(100_000))));
   const state = keyspace.view();
   let pairs = 0;
-  const read: typeof state.live.read = async (...asked) => {
-    const entries = await state.live.read(...asked);
+  const read: typeof state.live.read = async (...args) => {
+    const entries = await state.live.read(...args);
     pairs += entries.length;
     return entries;
   };

@@ -27,25 +27,25 @@ class ScannerFixture {
   readMs = 0;
   reads = 0;
   fault: Error | null = null;
-  readonly #survey = new UsageScanner({
+  readonly #scanner = new UsageScanner({
     clock: this.clock,
     header: () => new Uint8Array(0),
     view: () => {
       const state = this.keyspace.view();
-      const read: typeof state.live.read = async (...asked) => {
+      const read: typeof state.live.read = async (...args) => {
         this.reads++;
         await this.clock.advance(this.readMs);
         if (this.fault !== null) throw this.fault;
-        return state.live.read(...asked);
+        return state.live.read(...args);
       };
       return { ...state, live: { ...state.live, read, count: () => 0 } };
     },
   });
 
   /** @param maxMessages the client disconnects after this many messages */
-  ask(
+  scan(
     ranges: readonly KeyRange[] = [everything],
-    { isFresh = false, patience: maxMessages = 1000 } = {},
+    { isFresh = false, maxMessages = 1000 } = {},
   ): Promise<SpaceResponse[]> {
     return new Promise((resolve, fail) => {
       const messages: SpaceResponse[] = [];
@@ -64,41 +64,41 @@ class ScannerFixture {
           fail(error);
         },
       };
-      this.#survey.serve(call, ranges, isFresh);
+      this.#scanner.serve(call, ranges, isFresh);
     });
   }
 }
 
 function withSlowReads(): ScannerFixture {
-  const surveyed = new ScannerFixture();
-  for (let at = 0; at < 200; at++) runSync(surveyed.keyspace.put(putOf(`k${at}`)));
-  surveyed.readMs = 200;
-  return surveyed;
+  const fixture = new ScannerFixture();
+  for (let at = 0; at < 200; at++) runSync(fixture.keyspace.put(putOf(`k${at}`)));
+  fixture.readMs = 200;
+  return fixture;
 }
 
 test("a prefix's space usage includes all versions of its keys, and the total usage equals the database size", async () => {
   for (let seed = 1; seed <= 10; seed++) {
     const random = createRandom(seed);
-    const surveyed = new ScannerFixture();
-    const { keyspace } = surveyed;
+    const fixture = new ScannerFixture();
+    const { keyspace } = fixture;
     for (let at = 0; at < 1000; at++) {
       const letter = (): string => '\0/:1ab\xff'.charAt(nextInteger(random, 0, 7));
       const key = Array.from({ length: nextInteger(random, 1, 6) }, letter).join('');
       if (at % 7 === 0) runSync(keyspace.delete({ key, rangeEnd: '', prevKv: false }));
       else runSync(keyspace.put(putOf(key, 'v'.repeat(nextInteger(random, 0, 500)))));
     }
-    const sumOf = (isMeant: (key: string) => boolean): Omit<Usage, 'name' | 'isKey'> => {
+    const sumOf = (matches: (key: string) => boolean): Omit<Usage, 'name' | 'isKey'> => {
       const [live = [], old = []] = [keyspace.view().live, keyspace.view().old].map((map) =>
         (map.read(everything, 9999) as Entries<Version>).flatMap(([, kv]) =>
-          isMeant(kv.key) ? [databaseBytesOf(kv)] : [],
+          matches(kv.key) ? [databaseBytesOf(kv)] : [],
         ),
       );
       const sum = (all: number[]): number => all.reduce((a, b) => a + b, 0);
       return { keys: live.length, bytes: sum(live) + sum(old), historyBytes: sum(old) };
     };
 
-    const [all] = await surveyed.ask();
-    const [some] = await surveyed.ask([
+    const [all] = await fixture.scan();
+    const [some] = await fixture.scan([
       { from: '/', to: '/a' },
       { from: 'b', to: null },
     ]);
@@ -138,34 +138,34 @@ test('space usage groups prefixes at natural separators, and lists a single larg
 });
 
 test('concurrent calls share a long space usage scan and receive its progress, and the result is cached', async () => {
-  const surveyed = withSlowReads();
-  const [first, second] = await Promise.all([surveyed.ask(), surveyed.ask()]);
-  const { reads } = surveyed;
+  const fixture = withSlowReads();
+  const [first, second] = await Promise.all([fixture.scan(), fixture.scan()]);
+  const { reads } = fixture;
   assert.deepEqual(first, second);
   assert.ok(first.length > 2 && (first.at(-2)?.readBytes ?? 0) > 0);
 
-  assert.deepEqual(await surveyed.ask(), first.slice(-1));
-  assert.equal(surveyed.reads, reads);
-  await surveyed.ask([everything], { isFresh: true });
-  assert.equal(surveyed.reads, 2 * reads);
-  await surveyed.clock.advance(10 * reads * surveyed.readMs);
-  await surveyed.ask();
-  assert.equal(surveyed.reads, 3 * reads);
+  assert.deepEqual(await fixture.scan(), first.slice(-1));
+  assert.equal(fixture.reads, reads);
+  await fixture.scan([everything], { isFresh: true });
+  assert.equal(fixture.reads, 2 * reads);
+  await fixture.clock.advance(10 * reads * fixture.readMs);
+  await fixture.scan();
+  assert.equal(fixture.reads, 3 * reads);
   // The cached result is not served to a user with different permissions.
-  assert.equal((await surveyed.ask([{ from: 'k0', to: 'k1' }])).at(-1)?.total?.keys, 1);
+  assert.equal((await fixture.scan([{ from: 'k0', to: 'k1' }])).at(-1)?.total?.keys, 1);
 });
 
 test('a space usage scan stops when its client disconnects or the disk fails, and the next scan starts', async () => {
-  const surveyed = withSlowReads();
-  const left = surveyed.ask([everything], { patience: 1 });
-  await Promise.all([left, surveyed.ask([{ from: 'x', to: null }])]);
-  assert.ok(surveyed.reads < 10, `${surveyed.reads} reads`);
+  const fixture = withSlowReads();
+  const disconnected = fixture.scan([everything], { maxMessages: 1 });
+  await Promise.all([disconnected, fixture.scan([{ from: 'x', to: null }])]);
+  assert.ok(fixture.reads < 10, `${fixture.reads} reads`);
 
-  surveyed.fault = new Error('input/output error');
-  await assert.rejects(surveyed.ask(), { message: /input\/output error/ });
-  surveyed.fault = null;
+  fixture.fault = new Error('input/output error');
+  await assert.rejects(fixture.scan(), { message: /input\/output error/ });
+  fixture.fault = null;
   await setImmediate();
-  const calls = Array.from({ length: 100 }, () => surveyed.ask());
-  await assert.rejects(surveyed.ask(), { message: /too many requests/ });
+  const calls = Array.from({ length: 100 }, () => fixture.scan());
+  await assert.rejects(fixture.scan(), { message: /too many requests/ });
   assert.equal((await Promise.all(calls))[99]?.at(-1)?.total?.keys, 200);
 });

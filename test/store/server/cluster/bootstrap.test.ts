@@ -7,7 +7,7 @@ import {
 import { realFiles } from '../../../../src/store/server/directory/text-files.ts';
 
 /** members.json as 0.4.0 writes it for an empty member that rejoins. */
-const ofRejoining = `{"checksum":"78334cde",
+const rejoiningMembersJson = `{"checksum":"78334cde",
   "cluster": "c",
   "node": "a",
   "first": [
@@ -28,11 +28,14 @@ const ofRejoining = `{"checksum":"78334cde",
 `;
 
 test('a missing cluster.json counts as corruption only after a rejoining member has published its name and URLs', () => {
-  const stored = readBootstrap({ dataDir: 'data' }, { ...realFiles, read: () => ofRejoining });
+  const stored = readBootstrap(
+    { dataDir: 'data' },
+    { ...realFiles, read: () => rejoiningMembersJson },
+  );
   assert.ok(stored?.published);
-  const facts = { identity: { format: 1, store: 's', node: 'a', cluster: 'c' }, record: null };
-  assert.equal(findMetadataDamage('data', { ...facts, stored }), null);
+  const metadata = { identity: { format: 1, store: 's', node: 'a', cluster: 'c' }, record: null };
+  assert.equal(findMetadataDamage('data', { ...metadata, stored }), null);
   const { isInherited: _, ...published } = stored.published;
-  const damage = findMetadataDamage('data', { ...facts, stored: { ...stored, published } });
+  const damage = findMetadataDamage('data', { ...metadata, stored: { ...stored, published } });
   assert.equal(damage?.where, 'data/cluster.json');
 });

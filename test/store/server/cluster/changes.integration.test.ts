@@ -5,12 +5,12 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { run } from '../../../support/process.ts';
-import { own } from '../../../transport/certificates.ts';
+import { trusted } from '../../../transport/certificates.ts';
 import { Members, post, program } from '../members.ts';
-import { headerAt, keysAt, listed, put } from '../operator.ts';
+import { headerAt, keysAt, listMembers, put } from '../operator.ts';
 
 const names = async (port: number | undefined): Promise<string> =>
-  (await listed(port))
+  (await listMembers(port))
     .map(({ name }) => name)
     .sort()
     .join(' ');
@@ -44,11 +44,11 @@ test('with --strict-reconfig-check=false, a removal that lacks a quorum has an u
   await put(port, 'x');
   const ctl = (...args: string[]) =>
     run(program, ['ctl', ...args, '--endpoints', `127.0.0.1:${port}`]);
-  let said = '';
-  while (!(await listed(port)).some(({ pending }) => pending === 'removal')) {
-    said = (await ctl('member', 'remove', id, '--command-timeout', '2')).stderr;
+  let removeStderr = '';
+  while (!(await listMembers(port)).some(({ pending }) => pending === 'removal')) {
+    removeStderr = (await ctl('member', 'remove', id, '--command-timeout', '2')).stderr;
   }
-  assert.match(said, /The change may have taken effect/);
+  assert.match(removeStderr, /The change may have taken effect/);
   const { stdout } = await ctl('member', 'list', '--command-timeout', '600');
   assert.match(stdout, /n1 +voter, removal pending/);
   await members.restart(2);
@@ -62,8 +62,8 @@ test('peer TLS can be enabled by a rolling restart', async () => {
     string,
     string,
   ];
-  writeFileSync(key, own.key);
-  writeFileSync(cert, own.cert);
+  writeFileSync(key, trusted.key);
+  writeFileSync(cert, trusted.cert);
   for (const at of [0, 1, 2]) {
     await members.kill(at, 'SIGTERM');
     members.setFlags(

@@ -88,14 +88,17 @@ test('a restarted member catches up from a leader that was added while it was do
 test('MemberAdd reports the requested role, and rejects invalid peer URLs', async () => {
   const { ports } = await Members.start(1);
   const [first = 0, second = 0] = await freePorts(2);
-  const add = (isLearner: boolean, place: number | string) =>
-    post(ports[0], 'cluster/member/add', { peerURLs: [`http://127.0.0.1:${place}`], isLearner });
+  const add = (isLearner: boolean, portAndPath: number | string) =>
+    post(ports[0], 'cluster/member/add', {
+      peerURLs: [`http://127.0.0.1:${portAndPath}`],
+      isLearner,
+    });
   const kinds = [await add(false, first), await add(true, second)].map(
     ({ body }) => (body['member'] as MemberMessage).isLearner,
   );
   assert.deepEqual(kinds, [undefined, true]);
-  for (const place of ['', `${first}/path`]) {
-    const { body } = await add(true, place);
+  for (const portAndPath of ['', `${first}/path`]) {
+    const { body } = await add(true, portAndPath);
     assert.match(String(body['message']), /given member URLs are invalid$/);
   }
 });
@@ -136,7 +139,7 @@ test('a member that lost its data directory cannot restart, but can be replaced 
   await members.kill(2);
   rmSync(members.dataOf(2), { recursive: true });
   assert.match(
-    await members.refusal(2),
+    await members.startExpectingFailure(2),
     /has been a member.*--rejoin.*member remove ID.*member add n2/,
   );
   const lost = (await list(members.ports[0])).find(({ name }) => name === 'n2');
@@ -153,12 +156,18 @@ test('a member with an empty or copied data directory is rejected, even if the o
   await members.kill(2);
   rmSync(members.dataOf(2), { recursive: true });
   // If n0 has not yet applied n2's publish command, the identity check rejects n2 instead.
-  assert.match(await members.refusal(2), /n2 has been a member of (this|the) cluster/);
+  assert.match(
+    await members.startExpectingFailure(2),
+    /n2 has been a member of (this|the) cluster/,
+  );
   const isData = (path: string): boolean => !path.includes('lock-');
   cpSync(members.dataOf(1), members.dataOf(2), { recursive: true, filter: isData });
-  assert.match(await members.refusal(2), /belongs to the member at .*Use the directory of n2/);
+  assert.match(
+    await members.startExpectingFailure(2),
+    /belongs to the member at .*Use the directory of n2/,
+  );
   truncateSync(join(members.dataOf(2), 'members.json'), 100);
-  assert.match(await members.refusal(2), /members.json is damaged.*--rejoin/);
+  assert.match(await members.startExpectingFailure(2), /members.json is damaged.*--rejoin/);
 });
 
 test('a removed leader transfers leadership, exits, and cannot restart', async () => {
@@ -170,7 +179,10 @@ test('a removed leader transfers leadership, exits, and cannot restart', async (
   await remove(other, body['leader']);
   while ((await post(other, 'kv/put', put('after'))).status !== 200);
   assert.match(await members.untilEnded(leader), /was removed from the cluster/);
-  assert.match(await members.refusal(leader), /was removed from the cluster: to add it again/);
+  assert.match(
+    await members.startExpectingFailure(leader),
+    /was removed from the cluster: to add it again/,
+  );
 });
 
 test('a drained member gives up leadership and serves no clients, but still votes', async () => {
@@ -208,20 +220,20 @@ test('a new member is promoted to voter only once it responds', () => {
     }) as unknown as Parameters<typeof nextMembership>[0];
   assert.deepEqual(nextMembership(status([], []), roster), { voters: ['a'], learners: ['b'] });
   assert.equal(nextMembership(status(['b'], [{ peer: b, ticksSinceContact: 99 }]), roster), null);
-  const answering = status(['b'], [{ peer: b, ticksSinceContact: 1, matchIndex: 1 }]);
-  assert.deepEqual(nextMembership(answering, roster), { voters: ['a', 'b'], learners: [] });
+  const responsive = status(['b'], [{ peer: b, ticksSinceContact: 1, matchIndex: 1 }]);
+  assert.deepEqual(nextMembership(responsive, roster), { voters: ['a', 'b'], learners: [] });
 });
 
 test('a member is removed only if a majority of the remaining voters responds', () => {
   const roster = new Roster();
   roster.change({ kind: 'remove', node: 'c' });
   const [a, b, c] = ['a', 'b', 'c'].map(asNodeId);
-  const status = (silenceOfB: number, matchIndex = 1) =>
+  const status = (ticksSinceContactWithB: number, matchIndex = 1) =>
     ({
       id: a,
       membership: membershipOf(['a', 'b', 'c'].map(asNodeId)),
       peers: [
-        { peer: b, ticksSinceContact: silenceOfB, matchIndex },
+        { peer: b, ticksSinceContact: ticksSinceContactWithB, matchIndex },
         { peer: c, ticksSinceContact: 1, matchIndex: 1 },
       ],
       electionTicks: 10,
@@ -261,10 +273,10 @@ test('a removed member exits once its removal is committed, even if it was offli
     } as unknown as ConstructorParameters<typeof AddressBook>[0]);
   const ended: string[] = [];
   const other = addressBook('a', roster);
-  const present = addressBook('b', roster, () => ended.push('present'));
-  const away = addressBook('b', new Roster(), () => ended.push('away'));
+  const online = addressBook('b', roster, () => ended.push('present'));
+  const offline = addressBook('b', new Roster(), () => ended.push('away'));
   const connect = async (): Promise<void> => {
-    for (const removed of [present, away]) {
+    for (const removed of [online, offline]) {
       // A rejection by a newly added peer that does not know this member yet is not a removal.
       assert.ok(!removed.isRemoval('b is no peer of x, which was not told its address'));
       assert.ok(
@@ -281,7 +293,7 @@ test('a removed member exits once its removal is committed, even if it was offli
     await clock.advance(1000);
   };
   roster.change({ kind: 'remove', node: 'b' });
-  present.syncFromRoster();
+  online.syncFromRoster();
   await connect();
   Object.assign(status, { membership: membershipOf([asNodeId('a')]), lastIndex: 2 });
   await connect();
@@ -309,12 +321,12 @@ test('the member list includes initial members before they start, and removed vo
     const member = { replica, machine: { roster }, idOfMember: () => 1n, firstPeerURLs };
     return membersOf(member as unknown as Parameters<typeof membersOf>[0]);
   };
-  const still = { ID: 1n, name: 'third', peerURLs, clientURLs: [], isLearner: false };
-  assert.deepEqual(listed(group('abc'))[2], still);
-  assert.deepEqual(listed(group('ab', 'abc'))[2], still);
+  const listedMember = { ID: 1n, name: 'third', peerURLs, clientURLs: [], isLearner: false };
+  assert.deepEqual(listed(group('abc'))[2], listedMember);
+  assert.deepEqual(listed(group('ab', 'abc'))[2], listedMember);
   assert.deepEqual(
     listed(group('ab'), group('ab', 'abc'))[2],
-    still,
+    listedMember,
     'an uncommitted removal must not hide the member',
   );
   assert.equal(listed(group('ab')).length, 2);

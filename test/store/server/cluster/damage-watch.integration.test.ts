@@ -58,24 +58,24 @@ class TestMember {
     fs.closeSync(file);
   }
 
-  logged(sign: RegExp): Promise<void> {
-    return until(() => this.lines.some((line) => sign.test(line)));
+  untilLogged(pattern: RegExp): Promise<void> {
+    return until(() => this.lines.some((line) => pattern.test(line)));
   }
 
-  get healings(): number {
+  get quarantineCount(): number {
     const folder = join(this.directory, 'damaged');
     return fs.existsSync(folder) ? fs.readdirSync(folder).length : 0;
   }
 
   async isReady(): Promise<boolean> {
     const init = { headers: { connection: 'close' } };
-    const answer = await fetch(`http://127.0.0.1:${this.port}/readyz`, init).catch(() => null);
-    return answer?.status === 200;
+    const response = await fetch(`http://127.0.0.1:${this.port}/readyz`, init).catch(() => null);
+    return response?.status === 200;
   }
 
-  async healed(): Promise<void> {
-    await this.logged(/quarantined its damaged files/);
-    await this.logged(/has replaced its previous incarnation/);
+  async untilRepaired(): Promise<void> {
+    await this.untilLogged(/quarantined its damaged files/);
+    await this.untilLogged(/has replaced its previous incarnation/);
     await until(() => this.isReady());
   }
 }
@@ -85,18 +85,22 @@ async function threeMembers(t: TestContext): Promise<[TestMember, TestMember, Te
   const ports = await freePorts(6);
   const peerUrl = (at: number): string => `http://127.0.0.1:${ports[3 + at]}`;
   const cluster = `--initial-cluster=${[0, 1, 2].map((at) => `n${at}=${peerUrl(at)}`)}`;
-  const site = (at: number): TestMember =>
+  const createMember = (at: number): TestMember =>
     new TestMember(join(root, `n${at}`), ports[at] ?? 0, [
       `--name=n${at}`,
       `--listen-peer-urls=${peerUrl(at)}`,
       cluster,
     ]);
-  const sites: [TestMember, TestMember, TestMember] = [site(0), site(1), site(2)];
+  const members: [TestMember, TestMember, TestMember] = [
+    createMember(0),
+    createMember(1),
+    createMember(2),
+  ];
   t.after(async () => {
-    await Promise.all(sites.map(({ member }) => member?.stop()));
+    await Promise.all(members.map(({ member }) => member?.stop()));
     fs.rmSync(root, { recursive: true });
   });
-  return sites;
+  return members;
 }
 
 const alarmsAt = async ({ port }: TestMember): Promise<string[]> => {
@@ -108,21 +112,26 @@ const rejoin = { flags: ['--rejoin'] };
 
 test('a corrupt leader transfers leadership, is not ready, and heals after a restart with --rejoin', async (t) => {
   const [a, b, c] = await threeMembers(t);
-  await Promise.all([a, b, c].map((site) => site.start({ flags: ['--preferred-leader=n0'] })));
+  await Promise.all(
+    [a, b, c].map((testMember) => testMember.start({ flags: ['--preferred-leader=n0'] })),
+  );
   await put(a.port, 'kept');
   await until(async () => (await a.member?.leads(1000)) === true);
   a.damage();
-  await a.logged(/is damaged, and is not ready.*0000000001\.wal.*start it with --rejoin/);
+  await a.untilLogged(/is damaged, and is not ready.*0000000001\.wal.*start it with --rejoin/);
   assert.equal(await a.isReady(), false);
   await until(
     async () => (await b.member?.leads(1000)) === true || (await c.member?.leads(1000)) === true,
   );
   await until(async () => (await alarmsAt(b)).join() === 'CORRUPT');
-  assert.deepEqual([await b.isReady(), await keysAt(a.port), a.healings], [true, ['kept'], 0]);
+  assert.deepEqual(
+    [await b.isReady(), await keysAt(a.port), a.quarantineCount],
+    [true, ['kept'], 0],
+  );
 
   await a.member?.stop();
   await a.start(rejoin);
-  await a.healed();
+  await a.untilRepaired();
   assert.deepEqual([await keysAt(a.port), await alarmsAt(b)], [['kept'], []]);
 });
 
@@ -133,15 +142,15 @@ test('if a second member turns out to be corrupt during a repair, neither quaran
   await put(a.port, 'kept');
   b.damage();
   a.damage();
-  await a.logged(/to approve its repair.*n1 is damaged too/);
-  assert.deepEqual([a.healings, b.healings], [0, 0]);
+  await a.untilLogged(/to approve its repair.*n1 is damaged too/);
+  assert.deepEqual([a.quarantineCount, b.quarantineCount], [0, 0]);
   await put(c.port, 'later');
 
   // Follow the recovery steps in docs/store/corruption.md.
   await a.member?.stop();
   fs.renameSync(a.directory, `${a.directory}.old`);
   await a.start(rejoin);
-  await b.healed();
+  await b.untilRepaired();
   await untilVoters(c.port, 3);
   for (const { port } of [a, b, c]) assert.deepEqual(await keysAt(port), ['kept', 'later']);
 });
@@ -152,13 +161,13 @@ test("a member whose keys diverge repairs itself once, even if its directory als
   /** Changes a key in memory, before a checksum covers it. */
   const wrapNetwork = (network: Network): Network => ({
     maxMessageBytes: network.maxMessageBytes,
-    open: (place) =>
+    open: (openOptions) =>
       network.open({
-        ...place,
+        ...openOptions,
         receive(from, message) {
           const bytes = Buffer.from(message);
           if (isFaulty && bytes.includes('sound')) bytes.write('wrong', bytes.indexOf('sound'));
-          place.receive(from, bytes);
+          openOptions.receive(from, bytes);
         },
       }),
   });
@@ -167,23 +176,24 @@ test("a member whose keys diverge repairs itself once, even if its directory als
   await until(async () => (await a.member?.leads(1000)) === true);
   fs.mkdirSync(join(c.directory, 'member', 'snap'), { recursive: true });
   await put(a.port, 'sound');
-  await c.logged(/is damaged, and is not ready.*differ from those of the majority/);
+  await c.untilLogged(/is damaged, and is not ready.*differ from those of the majority/);
   isFaulty = false;
-  await c.healed();
+  await c.untilRepaired();
   await until(async () => (await alarmsAt(a)).length === 0);
-  assert.deepEqual([await keysAt(c.port), c.healings], [['sound'], 1]);
+  assert.deepEqual([await keysAt(c.port), c.quarantineCount], [['sound'], 1]);
   assert.ok(fs.existsSync(join(c.directory, 'member', 'snap')));
 });
 
 test('if all members are corrupt, all keep serving, and the warning clears once the corruption is fixed', async (t) => {
-  const sites = await threeMembers(t);
-  const [a, b, c] = sites;
-  await Promise.all(sites.map((site) => site.start()));
+  const members = await threeMembers(t);
+  const [a, b, c] = members;
+  await Promise.all(members.map((testMember) => testMember.start()));
   const flip = ({ directory }: TestMember) => flipBit(join(directory, '0000000001.wal'), 300);
   const readiness = async (): Promise<string> =>
-    (await Promise.all(sites.map((site) => site.isReady()))).join();
-  await Promise.all(sites.map(flip));
-  for (const site of sites) await until(async () => (await alarmsAt(site)).length === 3);
+    (await Promise.all(members.map((testMember) => testMember.isReady()))).join();
+  await Promise.all(members.map(flip));
+  for (const testMember of members)
+    await until(async () => (await alarmsAt(testMember)).length === 3);
   await until(async () => (await readiness()) === 'true,true,true');
   const metrics = await (await fetch(`http://127.0.0.1:${a.port}/metrics`)).text();
   assert.match(metrics, /^raftwright_condition\{kind="damage"\} 1$/m);
@@ -192,5 +202,6 @@ test('if all members are corrupt, all keep serving, and the warning clears once 
   await until(async () => (await readiness()) === 'true,false,false');
   await Promise.all([b, c].map(flip));
   await until(async () => (await readiness()) === 'true,true,true');
-  for (const site of sites) await until(async () => (await alarmsAt(site)).length === 0);
+  for (const testMember of members)
+    await until(async () => (await alarmsAt(testMember)).length === 0);
 });

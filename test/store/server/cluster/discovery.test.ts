@@ -27,7 +27,7 @@ const parse = (...args: string[]) =>
 const discover = (...args: string[]) => withDiscovered(parse(...args), realClock, () => {});
 
 /** A fake DNS resolver. `records` maps each SRV name to its target hosts, which all use port 1. */
-function names(records: { [name: string]: string[] }, settings = ''): Resolver {
+function fakeResolver(records: { [name: string]: string[] }, settings = ''): Resolver {
   const hosts: { [host: string]: string[] } = { a: ['10.0.0.1'], alias: ['10.0.0.1'] };
   return {
     resolveSrv: async (name) =>
@@ -41,10 +41,13 @@ function names(records: { [name: string]: string[] }, settings = ''): Resolver {
 const dns = { kind: 'dns', domain: 'x', suffix: '' } as const;
 
 test('DNS discovery gives all members the same list, including hosts that do not resolve yet', async () => {
-  const records = names({ '_etcd-server._tcp.x': ['late', 'a'], '_etcd-server-ssl._tcp.x': ['B'] });
+  const records = fakeResolver({
+    '_etcd-server._tcp.x': ['late', 'a'],
+    '_etcd-server-ssl._tcp.x': ['B'],
+  });
   const nodes = { 'a:1': ['http://a:1'], 'b:1': ['https://B:1'], 'late:1': ['http://late:1'] };
-  const selves = { 'http://10.0.0.1:1': 'a:1', 'https://b:1': 'b:1', 'http://late:1': 'late:1' };
-  for (const [url, node] of Object.entries(selves)) {
+  const nodeByUrl = { 'http://10.0.0.1:1': 'a:1', 'https://b:1': 'b:1', 'http://late:1': 'late:1' };
+  for (const [url, node] of Object.entries(nodeByUrl)) {
     const { bootstrapName, initialCluster } = await discoverViaDns(dns, [url], records);
     assert.deepEqual([bootstrapName, [...initialCluster]], [node, Object.entries(nodes)]);
   }
@@ -55,14 +58,15 @@ test('DNS discovery applies the resolv.conf search list and --discovery-srv-name
   const { discovery } = parse('--discovery-srv=x', '--discovery-srv-name=y');
   assert.ok(discovery?.kind === 'dns');
   const count = async (settings: string): Promise<number> =>
-    (await discoverViaDns(discovery, ['http://a:1'], names(records, settings))).initialCluster.size;
+    (await discoverViaDns(discovery, ['http://a:1'], fakeResolver(records, settings)))
+      .initialCluster.size;
   assert.equal(await count('search ns.svc svc.\noptions ndots:5\n'), 1);
   assert.equal(await count('search ns.svc svc\n'), 2);
 });
 
 test('DNS discovery fails unless exactly one SRV record matches this member', async () => {
   const find = (url: string, hosts: string[]) =>
-    discoverViaDns(dns, [url], names({ '_etcd-server._tcp.x': hosts }));
+    discoverViaDns(dns, [url], fakeResolver({ '_etcd-server._tcp.x': hosts }));
   await assert.rejects(find('http://a:1', []), /found no members in x: no _etcd-server-ssl/);
   await assert.rejects(find('http://a:2', ['a']), /found http:\/\/a:1, but none of them is this/);
   await assert.rejects(find('https://a:1', ['a']), /none of them/);
@@ -80,8 +84,13 @@ test('a member discovered through DNS uses the node ID that its peers derive for
 });
 
 test('discovery stays off unless a flag selects a method, and combining two bootstrap methods is an error', () => {
-  const idle = ['discovery=', 'discovery-srv=', 'discovery-fallback=proxy', 'discovery-user=u'];
-  assert.equal(parse(...idle.map((flag) => `--${flag}`)).discovery, null);
+  const inactiveFlags = [
+    'discovery=',
+    'discovery-srv=',
+    'discovery-fallback=proxy',
+    'discovery-user=u',
+  ];
+  assert.equal(parse(...inactiveFlags.map((flag) => `--${flag}`)).discovery, null);
   const srv = '--discovery-srv=x';
   assert.ok(parse(srv, '--initial-cluster=default=http://localhost:2380').discovery);
   assert.throws(() => parse(srv, '--initial-cluster=default=http://h:1'), /use only one/);

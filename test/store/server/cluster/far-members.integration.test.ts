@@ -9,7 +9,7 @@ import { type Machine, peerUrlOf } from '../../../../src/lab/simulate/store/mach
 import { putRequest, putResponse } from '../../../../src/store/api/kv.ts';
 import * as api from '../../../../src/store/api/maintenance.ts';
 import { Isolation } from '../../../../src/store/server/member/isolation.ts';
-import { FarCluster, memberAt } from '../far-cluster.ts';
+import { memberAt, WanCluster } from '../far-cluster.ts';
 
 const badLink = () => ({ roundTripMs: 600, bitsPerSecond: 1e6, loss: 0.02 });
 const timerFlags = ['--heartbeat-interval=500', '--election-timeout=5000'];
@@ -23,8 +23,8 @@ const isVoter = (at: Machine, node: string): boolean =>
 for (const size of [3, 5]) {
   for (const flags of [[], timerFlags]) {
     test(`a cluster of ${size} on slow, lossy links adds and removes a member, with flags [${flags}]`, async () => {
-      const cluster = await FarCluster.found({ size, flags, linkOf: badLink });
-      await cluster.pass(6000);
+      const cluster = await WanCluster.bootstrap({ size, flags, linkOf: badLink });
+      await cluster.advance(6000);
       const [, follower] = cluster.byRole;
       const joining = cluster.add(size + 1);
       const addition = api.memberAddRequest.encode({
@@ -44,7 +44,7 @@ for (const size of [3, 5]) {
     });
 
     test(`a cluster of ${size} on slow, lossy links transfers, stops and replaces its leader, with flags [${flags}]`, async () => {
-      const cluster = await FarCluster.found({
+      const cluster = await WanCluster.bootstrap({
         size,
         flags: [...flags, '--rejoin'],
         linkOf: badLink,
@@ -53,7 +53,7 @@ for (const size of [3, 5]) {
       const move = api.moveLeaderRequest.encode({ targetID: memberAt(next).id });
       await cluster.call(5000, first, 'Maintenance/MoveLeader', move, api.emptyMessage);
       assert.equal(memberAt(first).replica.leader, next.name);
-      await cluster.pass(3000);
+      await cluster.advance(3000);
       const stopping = next.process?.incarnations?.stop();
       await cluster.within(5000, Promise.resolve(stopping));
       next.wipe();
@@ -68,7 +68,7 @@ for (const size of [3, 5]) {
 }
 
 test('a member with a long catch-up publishes its name only once, and then serves requests', async () => {
-  const cluster = await FarCluster.found({
+  const cluster = await WanCluster.bootstrap({
     size: 3,
     flags: ['--preferred-leader=n1'],
     linkOf: (...ends) => (ends.join().includes('n3') ? { bitsPerSecond: 1e6 } : {}),
@@ -78,7 +78,7 @@ test('a member with a long catch-up publishes its name only once, and then serve
     'the leadership transfer to n1',
     () => memberAt(behind).replica.leader === 'n1',
   );
-  await cluster.pass(1000);
+  await cluster.advance(1000);
   behind.kill(false);
   for (const key of 'abcd') {
     const request = putRequest.encode({ key, value: 'x'.repeat(900_000) });
@@ -96,12 +96,16 @@ test('a member with a long catch-up publishes its name only once, and then serve
 
 test('leadership returns to a high-latency preferred leader while clients write', async () => {
   const flags = ['--preferred-leader=n1'];
-  const cluster = await FarCluster.found({ size: 3, flags, linkOf: () => ({ roundTripMs: 600 }) });
+  const cluster = await WanCluster.bootstrap({
+    size: 3,
+    flags,
+    linkOf: () => ({ roundTripMs: 600 }),
+  });
   const [preferred, other] = cluster.machines as [Machine, Machine];
   preferred.kill(false);
   // The value is large enough that each put is proposed without waiting for the previous write batch.
   const request = putRequest.encode({ key: 'a', value: 'x'.repeat(140_000) });
-  await cluster.pass(10_000);
+  await cluster.advance(10_000);
   cluster.world.clock.every(
     200,
     () => void cluster.begin(other, 'KV/Put', request).catch(() => {}),
@@ -115,7 +119,7 @@ test('leadership returns to a high-latency preferred leader while clients write'
 });
 
 test('with --election-timeout set, a member without a leader considers itself isolated after two to three timeouts', async () => {
-  const cluster = await FarCluster.found({ size: 3, flags: timerFlags, linkOf: () => ({}) });
+  const cluster = await WanCluster.bootstrap({ size: 3, flags: timerFlags, linkOf: () => ({}) });
   const [, follower] = cluster.byRole;
   const member = memberAt(follower);
   let isIsolated = false;
@@ -126,16 +130,16 @@ test('with --election-timeout set, a member without a leader considers itself is
   });
   cluster.hosts.partition([follower.address]);
   await cluster.until('detecting the loss of the leader', () => member.replica.leader === null);
-  await cluster.pass(10_000);
+  await cluster.advance(10_000);
   assert.ok(!isIsolated);
   await cluster.until('detecting the isolation', () => isIsolated, 5000);
 });
 
 test('a rejoining member corrects a stale peer address that it received at bootstrap', async (t) => {
-  const cluster = await FarCluster.found({ size: 3, linkOf: () => ({}) });
+  const cluster = await WanCluster.bootstrap({ size: 3, linkOf: () => ({}) });
   const { hosts } = cluster;
   const [, rejoining] = cluster.machines as [Machine, Machine];
-  await cluster.pass(2000);
+  await cluster.advance(2000);
   const ask = hosts.ask.bind(hosts);
   const outdated = t.mock.method(hosts, 'ask', async (...args: Parameters<typeof ask>) => {
     const reply = await ask(...args);

@@ -33,7 +33,7 @@ async function startWithKeys(count: number, flags: readonly string[] = []): Prom
   return members;
 }
 
-const healingsOf = (directory: string): string[] =>
+const quarantineFoldersOf = (directory: string): string[] =>
   readdirSync(join(directory, 'damaged')).map((name) => join(directory, 'damaged', name));
 
 test('a member with a corrupt log recommends --rejoin, and repairs itself when given that flag', async () => {
@@ -43,7 +43,10 @@ test('a member with a corrupt log recommends --rejoin, and repairs itself when g
   await members.kill(2);
   flipBitSync(join(directory, segment));
   const damaged = readFileSync(join(directory, segment));
-  assert.match(await members.refusal(2), /0000000001\.wal, byte \d+ is damaged.*with --rejoin/);
+  assert.match(
+    await members.startExpectingFailure(2),
+    /0000000001\.wal, byte \d+ is damaged.*with --rejoin/,
+  );
   assert.ok(!existsSync(join(directory, 'damaged')));
 
   members.setFlags(2, '--rejoin');
@@ -53,7 +56,7 @@ test('a member with a corrupt log recommends --rejoin, and repairs itself when g
   const after = await headerAt(members.ports[2]);
   assert.equal(after.cluster_id, before.cluster_id);
   assert.notEqual(after.member_id, before.member_id);
-  const [folder = '', ...others] = healingsOf(directory);
+  const [folder = '', ...others] = quarantineFoldersOf(directory);
   assert.deepEqual(others, []);
   assert.ok(members.logOf(2).includes(`"folder":"${folder}"`));
   assert.ok(readFileSync(join(folder, segment)).equals(damaged));
@@ -82,7 +85,10 @@ test('a corrupt single member keeps its files, and recommends restoring a backup
   await members.kill(0);
   flipBitSync(join(members.dataOf(0), segment));
   const names = readdirSync(members.dataOf(0)).filter((name) => !name.startsWith('lock'));
-  assert.match(await members.refusal(0), /\.wal, byte \d+ is damaged.*restore a backup/);
+  assert.match(
+    await members.startExpectingFailure(0),
+    /\.wal, byte \d+ is damaged.*restore a backup/,
+  );
   assert.deepEqual(
     readdirSync(members.dataOf(0)).filter((name) => !name.startsWith('lock')),
     names,
@@ -100,7 +106,7 @@ test('a member heals at most three times a day, unless the operator deletes the 
   }
   // Corrupt members.json, which stores the peers' addresses.
   writeFileSync(join(directory, 'members.json'), '{"clus');
-  const refusal = await members.refusal(2);
+  const refusal = await members.startExpectingFailure(2);
   assert.match(refusal, /members\.json is damaged.*replace its disk.* delete \S+\/damaged/);
   rmSync(join(directory, 'damaged'), { recursive: true });
   await members.restart(2);
@@ -118,8 +124,12 @@ test('a corrupt log in --wal-dir is quarantined inside that directory, and stays
   await members.restart(2);
   assert.equal((await keysAt(members.ports[2])).length, 20);
   assert.ok(existsSync(join(walDir, segment)));
-  assert.ok(existsSync(join(healingsOf(walDir)[0] ?? '', segment)));
-  const { stdout } = await run(program, ['wal', 'verify', healingsOf(members.dataOf(2))[0] ?? '']);
+  assert.ok(existsSync(join(quarantineFoldersOf(walDir)[0] ?? '', segment)));
+  const { stdout } = await run(program, [
+    'wal',
+    'verify',
+    quarantineFoldersOf(members.dataOf(2))[0] ?? '',
+  ]);
   assert.match(stdout, /0000000001\.wal.*byte \d+/);
 });
 
@@ -128,13 +138,13 @@ test('a corrupt voter in a two-member cluster does not claim that it will heal, 
   const state = join(members.dataOf(1), 'cluster.json');
   await members.kill(1);
   flipBitSync(state, 30);
-  assert.match(await members.refusal(1), /To recover, delete \S+cluster\.json/);
+  assert.match(await members.startExpectingFailure(1), /To recover, delete \S+cluster\.json/);
   rmSync(state);
   await members.restart(1);
 
   await members.kill(1);
   flipBitSync(join(members.dataOf(1), segment));
-  assert.match(await members.refusal(1), /needs three voters/);
+  assert.match(await members.startExpectingFailure(1), /needs three voters/);
   flipBitSync(join(members.dataOf(1), segment));
   await members.restart(1);
 

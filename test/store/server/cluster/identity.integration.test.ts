@@ -6,12 +6,12 @@ import { connect, createServer } from 'node:net';
 import { test } from 'node:test';
 import { setTimeout } from 'node:timers/promises';
 import { freePorts } from '../../../../src/lab/run/harness/free-ports.ts';
-import { listening } from '../../../transport/tcp-helpers.ts';
+import { listenLocally } from '../../../transport/tcp-helpers.ts';
 import { Members, post } from '../members.ts';
-import { headerAt, keysAt, listed, put, untilVoters } from '../operator.ts';
+import { headerAt, keysAt, listMembers, put, untilVoters } from '../operator.ts';
 
 const isData = (path: string): boolean => !path.includes('lock-');
-const listens = /serving client traffic/;
+const listeningLine = /serving client traffic/;
 
 test('two clusters stay intact when one reuses a peer address of the other', async (t) => {
   const [a, b] = [await Members.start(3), await Members.start(3)];
@@ -23,16 +23,16 @@ test('two clusters stay intact when one reuses a peer address of the other', asy
     near.pipe(far).pipe(near);
     for (const end of [near, far]) end.on('error', () => {}).on('close', () => near.destroy());
   });
-  await listening(proxy, portOf(a));
+  await listenLocally(proxy, portOf(a));
   t.after(() => void proxy.close());
   await b.untilLogged(2, /port was rejected.*n[01] belongs to the cluster \w+, and n2 to \w+/);
   await put(a.ports[0], 'a2');
   await put(b.ports[2], 'b');
   assert.deepEqual(await keysAt(b.ports[2]), ['b']);
   assert.deepEqual(await keysAt(a.ports[1]), ['a', 'a2']);
-  const [ofA, ofB] = [await headerAt(a.ports[0]), await headerAt(b.ports[0])];
-  assert.notEqual(ofA.cluster_id, ofB.cluster_id);
-  assert.notEqual(ofA.member_id, ofB.member_id);
+  const [headerA, headerB] = [await headerAt(a.ports[0]), await headerAt(b.ports[0])];
+  assert.notEqual(headerA.cluster_id, headerB.cluster_id);
+  assert.notEqual(headerA.member_id, headerB.member_id);
 });
 
 test('a member started on a stale copy of its data directory exits with advice, and can still start on the current one', async () => {
@@ -47,7 +47,10 @@ test('a member started on a stale copy of its data directory exits with advice, 
   await members.kill(2, 'SIGTERM');
   renameSync(own, `${own}.right`);
   renameSync(copy, own);
-  assert.match(await members.refusal(2), /n2 runs on an older copy of its directory.*--rejoin/);
+  assert.match(
+    await members.startExpectingFailure(2),
+    /n2 runs on an older copy of its directory.*--rejoin/,
+  );
   rmSync(own, { recursive: true });
   renameSync(`${own}.right`, own);
   await members.restart(2);
@@ -67,7 +70,7 @@ test('a wiped member rejoins by itself with a new ID, also at a new address', as
   const after = await headerAt(members.ports[2]);
   assert.equal(after.cluster_id, before.cluster_id);
   assert.notEqual(after.member_id, before.member_id);
-  const own = (await listed(members.ports[1])).find(({ name }) => name === 'n2');
+  const own = (await listMembers(members.ports[1])).find(({ name }) => name === 'n2');
   assert.deepEqual([own?.ID, own?.peerURLs], [after.member_id, [url]]);
   await members.kill(0);
   assert.deepEqual(await keysAt(members.ports[2]), ['x']);
@@ -95,7 +98,7 @@ test('a member rejected for its empty data directory can join after it is added 
   const members = await Members.start(3, ['--strict-reconfig-check=false']);
   for (const at of [0, 1, 2]) await members.kill(at);
   rmSync(members.dataOf(2), { recursive: true });
-  await members.restart(2, listens);
+  await members.restart(2, listeningLine);
   assert.equal(
     (await headerAt(members.ports[2])).cluster_id,
     undefined,
@@ -104,7 +107,7 @@ test('a member rejected for its empty data directory can join after it is added 
   await Promise.all([members.restart(0), members.restart(1)]);
   assert.match(await members.untilEnded(2), /its directory is empty/);
   const [port, peerURLs] = [members.ports[0], [members.peerUrlOf(2)]];
-  const find = async () => (await listed(port)).find((it) => it.peerURLs[0] === peerURLs[0]);
+  const find = async () => (await listMembers(port)).find((it) => it.peerURLs[0] === peerURLs[0]);
   for (let old = await find(); old; old = await find()) {
     await post(port, 'cluster/member/remove', { ID: old.ID });
   }
@@ -142,7 +145,7 @@ for (const how of ['new', 'exchanged', 'new, and known only to later members']) 
     }
     await Promise.all(urls.map((_, at) => members.restart(at, /published the new address/)));
     assert.deepEqual(
-      (await listed(members.ports[0])).flatMap((it) => it.peerURLs).sort(),
+      (await listMembers(members.ports[0])).flatMap((it) => it.peerURLs).sort(),
       urls.toSorted(),
     );
     assert.deepEqual(await keysAt(members.ports[2]), ['x']);

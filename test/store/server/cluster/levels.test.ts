@@ -21,7 +21,7 @@ import { keyspaceInMemory } from '../../mvcc/in-memory.ts';
 import { Members } from '../members.ts';
 
 /** Creates the leader "a" of a three-member cluster, with one state machine that stands for all members. */
-function leader() {
+function createLeader() {
   const clock = new VirtualClock();
   const machine = new StoreMachine(keyspaceInMemory);
   const status = {
@@ -55,7 +55,7 @@ function leader() {
 }
 
 test('a command that an older member does not support is rejected until that member is upgraded', async () => {
-  const { clock, machine, levels, put } = leader();
+  const { clock, machine, levels, put } = createLeader();
   levels.admit('b', levels.about);
   // A learner whose version reports no feature level.
   levels.admit('c', null);
@@ -92,7 +92,7 @@ test("a peer's actual version is derived from its feature level if it misreports
 });
 
 test('a command above the message size limit of an older member is rejected', async () => {
-  const { machine, put } = leader();
+  const { machine, put } = createLeader();
   machine.roster.raise({ level: 3, members: [] });
   assert.equal(await put(), 'OK');
   assert.match(await put('v'.repeat(16 * 2 ** 20)), /etcdserver: not capable/);
@@ -126,7 +126,7 @@ test('a member whose version is too old for its cluster refuses to start, and ch
   const path = join(members.dataOf(0), 'members.json');
   const newer = { ...JSON.parse(readFileSync(path, 'utf8')), level: maxSupportedLevel + 1 };
   writeFileSync(path, JSON.stringify(newer));
-  assert.match(await members.refusal(0), remedy);
+  assert.match(await members.startExpectingFailure(0), remedy);
   assert.deepEqual(JSON.parse(readFileSync(path, 'utf8')), newer);
 });
 
@@ -140,8 +140,8 @@ test('a member whose version is too old for a cluster refuses to join it', async
     level: maxSupportedLevel + 1,
   };
   const introduction = async (): Promise<string> => JSON.stringify(known);
-  const station = await openTestNode('a', addresses, { introduction });
-  t.after(() => station.links.close());
+  const node = await openTestNode('a', addresses, { introduction });
+  t.after(() => node.links.close());
   const cluster = `a=http://${addresses['a']},b=http://${addresses['b']}`;
   const flags = ['--name', 'b', '--data-dir', '/nowhere', '--initial-cluster-state', 'existing'];
   const more = ['--initial-cluster-token', 'x', '--initial-cluster', cluster];

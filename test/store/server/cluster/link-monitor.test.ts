@@ -15,12 +15,12 @@ const closedPort = { reason: cause.message, cause };
 const expired = { reason: 'the certificate of the caller has expired' };
 
 /** Creates a link monitor that is connected to node b, whose member name is bert. */
-function connected() {
-  const world = recordProblems();
+function setUp() {
+  const recorder = recordProblems();
   const peers = new Map([['b', url]]);
   const names = { nameOf: () => 'bert', idOf: () => 0xb0bn };
-  const links = new LinkMonitor({ ...world, ...names, hasTls: false, peers: () => peers });
-  world.clock.every(250, () => links.poll());
+  const links = new LinkMonitor({ ...recorder, ...names, hasTls: false, peers: () => peers });
+  recorder.clock.every(250, () => links.poll());
   const connect = (): void => {
     links.recordConnected('b');
     links.recordInbound('b', url);
@@ -30,11 +30,11 @@ function connected() {
     links.recordInboundClosed('b');
   };
   connect();
-  return { ...world, peers, links, connect, disconnect };
+  return { ...recorder, peers, links, connect, disconnect };
 }
 
 test('a quick peer restart causes no warning, and a long outage causes one', async () => {
-  const { clock, lines, textOf, connect, disconnect } = connected();
+  const { clock, lines, textOf, connect, disconnect } = setUp();
   disconnect();
   await clock.advance(9000);
   connect();
@@ -49,7 +49,7 @@ test('a quick peer restart causes no warning, and a long outage causes one', asy
 });
 
 test('the warning about an unreachable member clears when that member is removed', async () => {
-  const { clock, peers, lines, disconnect } = connected();
+  const { clock, peers, lines, disconnect } = setUp();
   disconnect();
   await clock.advance(11_000);
   peers.clear();
@@ -58,7 +58,7 @@ test('the warning about an unreachable member clears when that member is removed
 });
 
 test('a rejected peer connection is reported promptly, naming the member that needs fixing', async () => {
-  const { clock, links, textOf } = connected();
+  const { clock, links, textOf } = setUp();
   links.recordOutboundRejected('b', { kind: 'refused', ...expired });
   links.recordDisconnected('b', { reason: 'not welcome' });
   await clock.advance(4000);
@@ -66,7 +66,7 @@ test('a rejected peer connection is reported promptly, naming the member that ne
 });
 
 test('a peer with no inbound connection is reported, with the rejection reason if there is one', async () => {
-  const { clock, links, problems, textOf } = connected();
+  const { clock, links, problems, textOf } = setUp();
   links.recordInboundClosed('b');
   await clock.advance(11_000);
   assert.match(textOf('peer:bert'), /does not connect to this one/);
@@ -77,7 +77,7 @@ test('a peer with no inbound connection is reported, with the rejection reason i
 });
 
 test('an unknown peer that claims the name of a dead member does not hide that the member is down', async () => {
-  const { clock, links, textOf, disconnect } = connected();
+  const { clock, links, textOf, disconnect } = setUp();
   disconnect();
   clock.every(2000, () => links.recordInboundRejected({ host: '10.0.0.7', name: 'b' }, expired));
   await clock.advance(11_000);
@@ -86,7 +86,7 @@ test('an unknown peer that claims the name of a dead member does not hide that t
 });
 
 test('the warning about a peer that advertises a different address includes the member update command', async () => {
-  const { clock, links, textOf, disconnect } = connected();
+  const { clock, links, textOf, disconnect } = setUp();
   disconnect();
   links.recordInbound('b', 'http://10.0.0.9:2380');
   await clock.advance(11_000);
@@ -98,7 +98,7 @@ for (const [name, reason] of [
   ['new', 'new is no peer of a, which was not told its address'],
 ] as const) {
   test(`rejected inbound connections are reported only if they persist, and are not blamed on a member: ${reason}`, async () => {
-    const { clock, links, lines } = connected();
+    const { clock, links, lines } = setUp();
     clock.every(2000, () => links.recordInboundRejected({ host: '10.0.0.7', name }, { reason }));
     await clock.advance(name === 'b' ? 4000 : 9000);
     assert.equal(lines.length, 0);

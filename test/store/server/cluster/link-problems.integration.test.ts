@@ -22,12 +22,12 @@ import {
 import { dialErrorOf } from '../../../../src/transport/tcp/errors.ts';
 import { frame } from '../../../../src/transport/tcp/frames.ts';
 import { helloBody } from '../../../../src/transport/tcp/hello.ts';
-import { clientOnly, foreign, own, serverOnly } from '../../../transport/certificates.ts';
+import { clientOnly, serverOnly, trusted, untrusted } from '../../../transport/certificates.ts';
 import {
   addressOf,
   eventLoopClock,
   freeAddresses,
-  listening,
+  listenLocally,
   openTestNode,
   RawClient,
   stoppedClock,
@@ -36,27 +36,28 @@ import {
 
 type Tls = TcpNetworkOptions['tls'];
 
-const between = (from: string, to: string) =>
+const certificateValidBetween = (from: string, to: string) =>
   generateSelfSigned({ hosts: [from], fromMs: Date.parse(from), toMs: Date.parse(to) });
-const expired = between('2001', '2002');
-const early = between('2201', '2202');
+const expired = certificateValidBetween('2001', '2002');
+const notYetValid = certificateValidBetween('2201', '2202');
 
 function remedyOf(failure: LinkFailure): string {
   return `${linkProblem(failure, { name: 'a', url: 'http://10.0.0.1:2380' }, true).remedy}`;
 }
 
 async function remedyAt(address: string, tls?: Tls, clock = stoppedClock): Promise<string> {
-  const question = { cluster: 'test', from: 'b', tls, clock, timeoutMs: 3000 };
-  const reply = await discoverMembers({ address: parseAddress(address), ...question });
+  const request = { cluster: 'test', from: 'b', tls, clock, timeoutMs: 3000 };
+  const reply = await discoverMembers({ address: parseAddress(address), ...request });
   return reply.kind === 'answer' ? reply.text : remedyOf(reply);
 }
 
 async function nodeWith(t: TestContext, tls: Tls, clock = stoppedClock) {
   const addresses = await freeAddresses('a');
   const introduction = async (): Promise<string> => 'the secret';
-  const faults: ConnectionFailure[] = [];
+  const failures: ConnectionFailure[] = [];
   const observer: TcpObserver = {
-    onTurnedAway: (_peer, reason, _about, caller) => faults.push({ reason, cause: caller?.cause }),
+    onTurnedAway: (_peer, reason, _about, caller) =>
+      failures.push({ reason, cause: caller?.cause }),
   };
   const node = await openTestNode('a', addresses, {
     ...(tls && { tls }),
@@ -66,36 +67,44 @@ async function nodeWith(t: TestContext, tls: Tls, clock = stoppedClock) {
   });
   t.after(() => node.links.close());
   const remedy = async (): Promise<string> => {
-    await until('the inbound connection is rejected', () => faults.length > 0);
-    return faults.map((fault) => unknownPeerProblem(fault).remedy).join();
+    await until('the inbound connection is rejected', () => failures.length > 0);
+    return failures.map((failure) => unknownPeerProblem(failure).remedy).join();
   };
-  return { address: addresses['a'] ?? '', faults, remedy };
+  return { address: addresses['a'] ?? '', faults: failures, remedy };
 }
 
-async function served(t: TestContext, server: Server): Promise<string> {
+async function startServer(t: TestContext, server: Server): Promise<string> {
   t.after(() => server.close());
-  return addressOf(await listening(server));
+  return addressOf(await listenLocally(server));
 }
 
 test('dialling a closed port, a silent port or an HTTP port as a peer each yields specific advice', async (t) => {
   assert.match(await remedyAt((await freeAddresses('a'))['a'] ?? ''), /^start a/);
   const silent = createServer((socket) => socket.on('error', () => {}).resume());
-  assert.match(await remedyAt(await served(t, silent), undefined, eventLoopClock), /not stopped/);
-  assert.match(await remedyAt(await served(t, createHttpServer())), /not the peer port/);
+  assert.match(
+    await remedyAt(await startServer(t, silent), undefined, eventLoopClock),
+    /not stopped/,
+  );
+  assert.match(await remedyAt(await startServer(t, createHttpServer())), /not the peer port/);
 });
 
 test('a mismatch of http and https is reported by both peers', async (t) => {
-  const tls = { ...own, ca: own.cert };
+  const tls = { ...trusted, ca: trusted.cert };
   const [plain, secure] = [await nodeWith(t, undefined), await nodeWith(t, tls)];
   assert.match(await remedyAt(plain.address, tls), /configure a to listen on https/);
   assert.match(await remedyAt(secure.address), /must begin with https/);
   for (const node of [plain, secure]) assert.match(await node.remedy(), /same scheme/);
 });
 
-for (const [what, asCaller, asCalled, remedy] of [
+for (const [what, inboundCertificate, serverCertificate, remedy] of [
   ['has expired', expired, expired, /^renew --peer-cert-file of WHO/],
-  ['is not valid yet', early, early, /^check the clock.*--peer-cert-file of WHO/],
-  ['is from an untrusted CA', foreign, foreign, /^give WHO a certificate signed by the cluster's/],
+  ['is not valid yet', notYetValid, notYetValid, /^check the clock.*--peer-cert-file of WHO/],
+  [
+    'is from an untrusted CA',
+    untrusted,
+    untrusted,
+    /^give WHO a certificate signed by the cluster's/,
+  ],
   [
     'lacks an extended key usage',
     serverOnly,
@@ -103,36 +112,39 @@ for (const [what, asCaller, asCalled, remedy] of [
     /^give WHO .*both serverAuth and clientAuth/,
   ],
 ] as const) {
-  const about = (who: string): RegExp => new RegExp(remedy.source.replace('WHO', who));
+  const remedyFor = (who: string): RegExp => new RegExp(remedy.source.replace('WHO', who));
 
   test(`an inbound peer whose certificate ${what} is rejected, and both sides report how to fix it`, async (t) => {
-    const ca = asCaller === foreign ? own.cert : asCaller.cert;
-    const node = await nodeWith(t, { ...own, ca });
-    assert.match(await remedyAt(node.address, { ...asCaller, ca: own.cert }), about('this member'));
-    assert.match(await node.remedy(), about('the peer'));
+    const ca = inboundCertificate === untrusted ? trusted.cert : inboundCertificate.cert;
+    const node = await nodeWith(t, { ...trusted, ca });
+    assert.match(
+      await remedyAt(node.address, { ...inboundCertificate, ca: trusted.cert }),
+      remedyFor('this member'),
+    );
+    assert.match(await node.remedy(), remedyFor('the peer'));
   });
 
   test(`a member does not query a peer whose certificate ${what}`, async (t) => {
-    const node = await nodeWith(t, { ...asCalled, ca: own.cert });
-    const ca = asCalled === foreign ? own.cert : asCalled.cert;
-    assert.match(await remedyAt(node.address, { ...own, ca }), about('a'));
+    const node = await nodeWith(t, { ...serverCertificate, ca: trusted.cert });
+    const ca = serverCertificate === untrusted ? trusted.cert : serverCertificate.cert;
+    assert.match(await remedyAt(node.address, { ...trusted, ca }), remedyFor('a'));
   });
 }
 
 for (const maxVersion of ['TLSv1.2', 'TLSv1.3'] as const) {
   test(`a peer with an invalid certificate is still rejected when it resumes its session with ${maxVersion}`, async (t) => {
-    const node = await nodeWith(t, { ...own, ca: own.cert });
+    const node = await nodeWith(t, { ...trusted, ca: trusted.cert });
     const { host, port } = parseAddress(node.address);
     const names = { cluster: 'test', from: 'b', to: 'a', life: '', isDurable: true };
-    for (const certificate of [{}, foreign]) {
+    for (const certificate of [{}, untrusted]) {
       const options: ConnectionOptions = { ...certificate, maxVersion, rejectUnauthorized: false };
       for (const isResumed of [false, true]) {
         const socket = connect({ host, port, ...options });
         socket.on('session', (session) => Object.assign(options, { session }));
         socket.write(frame('question', helloBody(names)));
-        const [answer] = await once(socket, 'data');
+        const [response] = await once(socket, 'data');
         assert.equal(socket.isSessionReused(), isResumed);
-        assert.match(String(answer), /no certificate|not trusted/);
+        assert.match(String(response), /no certificate|not trusted/);
         socket.destroy();
       }
     }
@@ -140,9 +152,9 @@ for (const maxVersion of ['TLSv1.2', 'TLSv1.3'] as const) {
 }
 
 test('an inbound connection that never starts its handshake is closed without a warning', async (t) => {
-  const node = await nodeWith(t, { ...own, ca: own.cert });
-  const stranger = new RawClient(node.address);
-  await until('the node closes the connection', () => stranger.isClosed);
+  const node = await nodeWith(t, { ...trusted, ca: trusted.cert });
+  const idleClient = new RawClient(node.address);
+  await until('the node closes the connection', () => idleClient.isClosed);
   assert.deepEqual(node.faults, []);
 });
 

@@ -13,12 +13,12 @@ async function learnersAfter(catchUp: (roster: Roster) => void): Promise<string[
   const clock = new VirtualClock();
   const roster = new Roster();
   roster.change({ kind: 'add', node: 'b', peerURLs: ['http://b:1'], isLearner: true });
-  const asked: string[] = [];
+  const proposed: string[] = [];
   const replica = {
     leader: 'a',
     status: () => ({ id: 'a', membership: membershipOf([asNodeId('a')]), peers: [] }),
     changeMembership: (_voters: string[], learners: string[]) => {
-      asked.push(...learners);
+      proposed.push(...learners);
       return new Promise(() => {});
     },
   };
@@ -29,7 +29,7 @@ async function learnersAfter(catchUp: (roster: Roster) => void): Promise<string[
   const member = { node: 'a', replica, machine: { roster }, query } as unknown as Member;
   syncMembership(member, { cluster: null }, clock);
   await clock.advance(1000);
-  return asked;
+  return proposed;
 }
 
 test('the leader adds a requested member that is missing from the Raft configuration', async () => {

@@ -19,10 +19,10 @@ const stored = `{
 const read = (text: string) =>
   readBootstrap({ dataDir: 'data' }, { ...realFiles, read: () => text }) ?? assert.fail();
 
-const own = read(stored);
+const local = read(stored);
 
 const membersWith = (started: string) =>
-  own.first.map((node) => ({
+  local.first.map((node) => ({
     node,
     peerURLs: [`http://${node}:1`],
     hasStarted: started.includes(node),
@@ -32,7 +32,7 @@ const majority: PeerIntroduction = {
   url: 'http://b:1',
   cluster: 'etcd continued as 2',
   isNewest: true,
-  first: own.first,
+  first: local.first,
   level: 5,
   members: membersWith('bc'),
   etcdLog: { cluster: 'e7', lastChange: 18, committedChange: 17 },
@@ -50,13 +50,13 @@ const storedAfter = `{
 }`;
 
 test('after migration from etcd, a member with a different log joins a majority that has all its committed entries', () => {
-  assert.deepEqual(bootstrapIfOutvoted(own, [majority]), read(storedAfter));
+  assert.deepEqual(bootstrapIfOutvoted(local, [majority]), read(storedAfter));
 });
 
 test('after migration from etcd, a member keeps its state unless a majority is known to have its committed entries', () => {
   for (const other of [
     { isNewest: false },
-    { cluster: own.cluster },
+    { cluster: local.cluster },
     { etcdLog: undefined },
     { etcdLog: { cluster: 'other', lastChange: 30, committedChange: 30 } },
     { etcdLog: { cluster: 'e7', lastChange: 17, committedChange: 17 } },
@@ -64,10 +64,10 @@ test('after migration from etcd, a member keeps its state unless a majority is k
     { members: majority.members.slice(1) },
   ]) {
     assert.equal(
-      bootstrapIfOutvoted(own, [{ ...majority, ...other }]),
+      bootstrapIfOutvoted(local, [{ ...majority, ...other }]),
       null,
       JSON.stringify(other),
     );
   }
-  assert.equal(bootstrapIfOutvoted({ ...own, etcdLog: undefined }, [majority]), null);
+  assert.equal(bootstrapIfOutvoted({ ...local, etcdLog: undefined }, [majority]), null);
 });

@@ -24,7 +24,7 @@ function setUp(preferredLeader = 'a') {
     durableIndex: 5,
     appliedIndex: 5,
   };
-  const asks: number[] = [];
+  const requestTimes: number[] = [];
   const transfers: (string | undefined)[] = [];
   const replica = {
     status: () => status,
@@ -40,64 +40,64 @@ function setUp(preferredLeader = 'a') {
       machine: { roster },
     },
     flags: { name: 'a', preferredLeader },
-    requestLeadership: () => asks.push(clock.now()),
+    requestLeadership: () => requestTimes.push(clock.now()),
     isReady: () => !roster.corrupt.has('a'),
     clock,
     problems,
     log: () => {},
   });
-  return { clock, status, asks, transfers, roster, problems, preference };
+  return { clock, status, asks: requestTimes, transfers, roster, problems, preference };
 }
 
 for (const index of ['durableIndex', 'appliedIndex'] as const) {
   test(`the preferred leader requests leadership only while its ${index} keeps up with the leader's log`, async () => {
-    const { clock, status, asks } = setUp();
+    const { clock, status, asks: requestTimes } = setUp();
     status[index] = 4;
     await clock.advance(60_000);
     status[index] = 5;
     await clock.advance(2000);
-    assert.deepEqual(asks, [62_000]);
+    assert.deepEqual(requestTimes, [62_000]);
   });
 }
 
 test('the preferred leader doubles its backoff after each request, and resets it after leading for a long time', async () => {
-  const { clock, status, asks } = setUp();
+  const { clock, status, asks: requestTimes } = setUp();
   await clock.advance(30_000);
   status.role = 'leader';
   await clock.advance(600_000);
   status.role = 'follower';
   await clock.advance(2000);
-  assert.deepEqual(asks, [2000, 6000, 14_000, 30_000, 632_000]);
+  assert.deepEqual(requestTimes, [2000, 6000, 14_000, 30_000, 632_000]);
 });
 
 test('after move-leader, the preferred leader stops requesting leadership until it has led again', async () => {
-  const { clock, status, asks, preference } = setUp();
+  const { clock, status, asks: requestTimes, preference } = setUp();
   preference.recordManualTransfer();
   await clock.advance(600_000);
-  assert.equal(asks.length, 0);
+  assert.equal(requestTimes.length, 0);
   status.role = 'leader';
   await clock.advance(1000);
   status.role = 'follower';
   await clock.advance(2000);
-  assert.equal(asks.length, 1);
+  assert.equal(requestTimes.length, 1);
 });
 
 test('a drained preferred leader stops requesting leadership, and gives it back if a transfer was in flight', async () => {
-  const { clock, status, asks, transfers, preference } = setUp();
+  const { clock, status, asks: requestTimes, transfers, preference } = setUp();
   await clock.advance(2000);
   preference.withdraw();
   status.role = 'leader';
   await clock.advance(5000);
   status.role = 'follower';
   await clock.advance(600_000);
-  assert.deepEqual([asks, transfers], [[2000], [undefined]]);
+  assert.deepEqual([requestTimes, transfers], [[2000], [undefined]]);
 });
 
 test('a preferred leader with corrupt keys does not request leadership', async () => {
-  const { clock, asks, roster } = setUp();
+  const { clock, asks: requestTimes, roster } = setUp();
   roster.noteCorrupt('a');
   await clock.advance(60_000);
-  assert.deepEqual(asks, []);
+  assert.deepEqual(requestTimes, []);
 });
 
 test('if two members both claim to be the preferred leader, the current leader stays and logs a warning', () => {
@@ -127,11 +127,11 @@ integrationTest(
     const [other, , port] = members.ports;
     await members.kill(2, 'SIGTERM');
     await members.restart(2);
-    const { member_id: own } = await headerAt(port);
+    const { member_id: preferredId } = await headerAt(port);
     const { member_id: targetID } = await headerAt(other);
     const leader = async () => (await post(port, 'maintenance/status', {})).body['leader'];
     do {
-      while ((await leader()) !== own) await setTimeout(20);
+      while ((await leader()) !== preferredId) await setTimeout(20);
     } while ((await post(port, 'maintenance/transfer-leadership', { targetID })).status !== 200);
     await members.untilLogged(2, /stopped requesting leadership/);
   },

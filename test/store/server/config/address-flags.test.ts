@@ -96,7 +96,7 @@ test('an auto-detected peer URL replaces an earlier auto-detected one, but not o
       member,
       flags: parse('--listen-peer-urls=http://0.0.0.0:2'),
       guard: { cluster: null },
-      clock: { every: (_: number, look: () => void) => look() },
+      clock: { every: (_: number, poll: () => void) => poll() },
       addressBook: { published, recordPublished: () => {} },
     } as unknown as KeepPublishedOptions);
     return isPublished;

@@ -3,17 +3,17 @@ import { resolve } from 'node:path';
 import { test } from 'node:test';
 import { parseMemberFlags } from '../../../../src/store/server/config/flags.ts';
 
-const parsed = (line: string, env = {}) => parseMemberFlags(line.split(' '), env);
+const parse = (line: string, env = {}) => parseMemberFlags(line.split(' '), env);
 
 test('--backup-dir enables scheduled backups, and environment variables work like the flags', () => {
-  assert.equal(parsed('--name a').backups, null);
-  assert.deepEqual(parsed('--backup-dir b').backups, {
+  assert.equal(parse('--name a').backups, null);
+  assert.deepEqual(parse('--backup-dir b').backups, {
     directory: resolve('b'),
     intervalMs: 6 * 3_600_000,
     keep: 8,
   });
   const env = { ETCD_BACKUP_DIR: '/b', ETCD_BACKUP_INTERVAL: '1m', ETCD_BACKUP_KEEP: '2' };
-  assert.deepEqual(parsed('--name a', env).backups, {
+  assert.deepEqual(parse('--name a', env).backups, {
     directory: '/b',
     intervalMs: 60_000,
     keep: 2,
@@ -32,12 +32,12 @@ test('invalid or incomplete backup flags are rejected with the reason', () => {
     ['--backup-dir d/state/b --data-dir d', /needs a directory of its own/],
     ['--backup-dir w --wal-dir w', /needs a directory of its own/],
   ] as const) {
-    assert.throws(() => parsed(line), message);
+    assert.throws(() => parse(line), message);
   }
-  assert.throws(() => parsed('--name a', { ETCD_BACKUP_KEEP: '3' }), /ETCD_BACKUP_KEEP: --backup/);
+  assert.throws(() => parse('--name a', { ETCD_BACKUP_KEEP: '3' }), /ETCD_BACKUP_KEEP: --backup/);
 });
 
 test('a --backup-dir inside the data directory causes a warning', () => {
-  assert.match(`${parsed('--data-dir d --backup-dir d/b').notices[0]?.msg}`, /backups are inside/);
-  assert.deepEqual(parsed('--data-dir d --backup-dir d2').notices, []);
+  assert.match(`${parse('--data-dir d --backup-dir d/b').notices[0]?.msg}`, /backups are inside/);
+  assert.deepEqual(parse('--data-dir d --backup-dir d2').notices, []);
 });

@@ -25,7 +25,7 @@ const warnings = ({ notices }: MemberFlags): string[] =>
     .filter(({ level }) => level === 'warn')
     .map(({ fields }) => Object.values(fields).join(': ').replaceAll(`${directory}/`, ''));
 
-const byHand = `# The first member
+const configYaml = `# The first member
 ---
 name: 'n1'   # not n2
 data-dir: /var/lib/a b#c
@@ -67,8 +67,13 @@ const sameFlags =
 
 test('a config file is equivalent to its flags, in every encoding and with every line ending', () => {
   const expected = settingsOf(parseMemberFlags([...sameFlags, '--data-dir=/var/lib/a b#c'], {}));
-  const windows = `\ufeff${byHand.replaceAll('\n', '\r\n')}`;
-  for (const contents of [byHand, byHand.trim(), windows, Buffer.from(windows, 'utf16le')]) {
+  const windows = `\ufeff${configYaml.replaceAll('\n', '\r\n')}`;
+  for (const contents of [
+    configYaml,
+    configYaml.trim(),
+    windows,
+    Buffer.from(windows, 'utf16le'),
+  ]) {
     const flags = read(contents);
     assert.deepEqual([settingsOf(flags), warnings(flags)], [expected, []]);
   }
@@ -107,12 +112,12 @@ test('config file settings that etcd silently ignores cause a warning', () => {
 });
 
 test('the allowed certificate names in a config file may be lists', () => {
-  const { clientTls } = read(byHand.replace('auto-tls: false', 'allowed-cn:\n  - a\n  - b'));
+  const { clientTls } = read(configYaml.replace('auto-tls: false', 'allowed-cn:\n  - a\n  - b'));
   assert.deepEqual(clientTls?.rules.commonNames, ['a', 'b']);
 });
 
 test('config file errors include the file name and line', () => {
-  const wrong: [contents: string | Buffer, reason: RegExp][] = [
+  const invalid: [contents: string | Buffer, reason: RegExp][] = [
     ['name: a\n\tdata-dir: b', /etcd.yml:2: indent with spaces/],
     ['\ndata-dri: x', /etcd.yml:2: data-dri is unknown: did you mean --data-dir\?$/],
     ['peer-transport-security:\n  cert-flie: x', /etcd.yml:2: .* did you mean --peer-cert-file/],
@@ -129,7 +134,7 @@ test('config file errors include the file name and line', () => {
     [Buffer.from('\nname: caf\xe9', 'latin1'), /etcd.yml:2: not in UTF-8/],
     ['#'.repeat(300_000), /etcd.yml is too long/],
   ];
-  for (const [contents, reason] of wrong) {
+  for (const [contents, reason] of invalid) {
     assert.throws(
       () => read(contents),
       (error) => error instanceof FlagError && reason.test(error.message),

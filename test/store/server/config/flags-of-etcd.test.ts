@@ -4,7 +4,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { readFlags } from '../../../../src/store/server/config/read-flags.ts';
 
-const switches = `
+const booleanFlags = `
   auto-tls client-cert-auth debug discovery-insecure-skip-tls-verify discovery-insecure-transport
   enable-distributed-tracing enable-grpc-gateway enable-log-rotation enable-pprof enable-v2
   experimental-compact-hash-check-enabled experimental-enable-distributed-tracing
@@ -17,7 +17,7 @@ const switches = `
   strict-reconfig-check unsafe-no-fsync
 `;
 
-const withValues = `
+const valueFlags = `
   advertise-client-urls auth-token auth-token-ttl auto-compaction-mode auto-compaction-retention
   backend-batch-interval backend-batch-limit backend-bbolt-freelist-type bcrypt-cost
   bootstrap-defrag-threshold-megabytes cert-file cipher-suites client-cert-allowed-hostname
@@ -53,15 +53,15 @@ const withValues = `
 const namesIn = (text: string): string[] => text.trim().split(/\s+/);
 
 test('every boolean etcd flag is accepted, and consumes no further argument', () => {
-  for (const name of namesIn(switches)) {
+  for (const name of namesIn(booleanFlags)) {
     assert.equal(readFlags([`--${name}`, '--name=n1'], {}).text('name'), 'n1', name);
   }
 });
 
 test('every non-boolean etcd flag consumes the next argument, and is applied or logged as ignored', () => {
-  for (const name of namesIn(withValues)) {
+  for (const name of namesIn(valueFlags)) {
     const value = { proxy: 'off', 'feature-gates': 'AllBeta=true' }[name] ?? 'x';
-    const given = readFlags([`--${name}`, value], {});
-    assert.equal(given.all().length + given.notices.length, 1, name);
+    const rawFlags = readFlags([`--${name}`, value], {});
+    assert.equal(rawFlags.all().length + rawFlags.notices.length, 1, name);
   }
 });

@@ -125,7 +125,7 @@ test('--auth-token selects simple or JWT tokens', () => {
 });
 
 test('unsupported or invalid flags are rejected with an error that names them', () => {
-  const wrong: [args: string[], env: { [name: string]: string }, reason: RegExp][] = [
+  const invalid: [args: string[], env: { [name: string]: string }, reason: RegExp][] = [
     [['--heartbeat-interval', '300'], {}, /^--election-timeout must be at least five times/],
     [
       ['--auto-compaction-retention', 'soon'],
@@ -154,7 +154,7 @@ test('unsupported or invalid flags are rejected with an error that names them', 
     [['--auth-token', 'jwt,ttl=soon'], {}, /^--auth-token ttl must be a duration/],
     [['--log-level', 'loud'], {}, /^--log-level must be debug or info/],
   ];
-  for (const [args, env, reason] of wrong) {
+  for (const [args, env, reason] of invalid) {
     assert.throws(
       () => parseMemberFlags(args, env),
       (error) => error instanceof FlagError && reason.test(error.message),

@@ -8,28 +8,28 @@ import { test } from 'node:test';
 import { type MemberFlags, parseMemberFlags } from '../../../../src/store/server/config/flags.ts';
 
 const parse = (...args: readonly string[]): MemberFlags => parseMemberFlags(args, {});
-const remarked = ({ notices }: MemberFlags): string[] =>
+const noticesOf = ({ notices }: MemberFlags): string[] =>
   notices.map(({ level, fields }) => `${level} ${Object.values(fields)[0]}`);
 
 test('line endings, quotes and spaces around a flag value are stripped, with a warning', () => {
-  for (const given of ['n1\r', 'n1 ', ' n1', '"n1"', "'n1'", '"n1"\r', 'n1\n']) {
-    const flags = parseMemberFlags([`--data-dir=${given}`], { '\ufeffETCD_NAME': given });
+  for (const value of ['n1\r', 'n1 ', ' n1', '"n1"', "'n1'", '"n1"\r', 'n1\n']) {
+    const flags = parseMemberFlags([`--data-dir=${value}`], { '\ufeffETCD_NAME': value });
     assert.deepEqual([flags.name, flags.dataDir], ['n1', 'n1']);
-    assert.deepEqual(remarked(flags), ['warn ETCD_NAME', 'warn --data-dir']);
+    assert.deepEqual(noticesOf(flags), ['warn ETCD_NAME', 'warn --data-dir']);
   }
   const empty = { ETCD_NAME: '""', ETCD_DATA_DIR: '\r', ETCD_UNSAFE_NO_FSYNC: '"true"\r' };
   const { name, dataDir, skipsFsync } = parseMemberFlags([], empty);
   assert.deepEqual([name, dataDir, skipsFsync], ['default', 'raftwright.data', true]);
   assert.ok(parse('--rejoin\r').isRejoining && parse('--rejoin', '\r').isRejoining);
-  assert.deepEqual(remarked(parse('--discovery-password= sec"ret"')), []);
+  assert.deepEqual(noticesOf(parse('--discovery-password= sec"ret"')), []);
   assert.throws(() => parseMemberFlags([], { ETCD_NAME: '"n1' }), /ETCD_NAME has a stray quote/);
 });
 
 test('an existing directory with a carriage return in its name is still used', (context) => {
-  const made = mkdtempSync(join(tmpdir(), 'flags-'));
-  renameSync(made, `${made}\r`);
-  context.after(() => rmSync(`${made}\r`, { recursive: true }));
-  assert.equal(parseMemberFlags([], { ETCD_DATA_DIR: `${made}\r` }).dataDir, `${made}\r`);
+  const directory = mkdtempSync(join(tmpdir(), 'flags-'));
+  renameSync(directory, `${directory}\r`);
+  context.after(() => rmSync(`${directory}\r`, { recursive: true }));
+  assert.equal(parseMemberFlags([], { ETCD_DATA_DIR: `${directory}\r` }).dataDir, `${directory}\r`);
 });
 
 test('a flag error names the environment variable that caused it', () => {
@@ -77,7 +77,7 @@ test('--auto-compaction-retention accepts long durations, and never treats a dur
   assert.deepEqual(parse(flag, '--auto-compaction-mode=').retention, expected);
   const mixed = parse(flag, '--auto-compaction-mode=revision');
   assert.deepEqual(
-    [mixed.retention, remarked(mixed)],
+    [mixed.retention, noticesOf(mixed)],
     [null, ['warn --auto-compaction-retention']],
   );
 });
@@ -86,27 +86,28 @@ test('--max-request-bytes is capped by the memory budget', () => {
   const large = '--max-request-bytes=33554432';
   assert.equal(parse(large, '--memory-bytes=512MiB').maxRequestBytes, 2 ** 25);
   const short = parse(large, '--memory-bytes=256MiB');
-  assert.deepEqual([short.maxRequestBytes, remarked(short)], [2 ** 24, [`warn ${2 ** 24}`]]);
+  assert.deepEqual([short.maxRequestBytes, noticesOf(short)], [2 ** 24, [`warn ${2 ** 24}`]]);
 });
 
 test('feature gates are applied, or logged as having no effect', () => {
-  const gated = (list: string, ...more: string[]) => parse(`--feature-gates=${list}`, ...more);
-  assert.deepEqual(remarked(gated('LeaseCheckpoint=true, InitialCorruptCheck = 1,')), [
+  const parseWithGates = (list: string, ...more: string[]) =>
+    parse(`--feature-gates=${list}`, ...more);
+  assert.deepEqual(noticesOf(parseWithGates('LeaseCheckpoint=true, InitialCorruptCheck = 1,')), [
     'info --feature-gates LeaseCheckpoint',
   ]);
-  assert.ok(gated('AllAlpha=true').hasInitialCorruptCheck);
-  assert.ok(!gated('InitialCorruptCheck=false,AllAlpha=true').hasInitialCorruptCheck);
+  assert.ok(parseWithGates('AllAlpha=true').hasInitialCorruptCheck);
+  assert.ok(!parseWithGates('InitialCorruptCheck=false,AllAlpha=true').hasInitialCorruptCheck);
   const times = ['--corrupt-check-time=0s', '--experimental-compact-hash-check-time=5m'];
-  assert.equal(gated('CompactHashCheck=true', ...times).corruptCheckMs, 300_000);
-  assert.equal(gated('CompactHashCheck=false', ...times).corruptCheckMs, 0);
-  assert.throws(() => gated('Teleport=true'), /unknown feature gate Teleport$/);
+  assert.equal(parseWithGates('CompactHashCheck=true', ...times).corruptCheckMs, 300_000);
+  assert.equal(parseWithGates('CompactHashCheck=false', ...times).corruptCheckMs, 0);
+  assert.throws(() => parseWithGates('Teleport=true'), /unknown feature gate Teleport$/);
 });
 
 test('flags for etcd features that the store lacks are logged as having no effect', () => {
   const args = ['--enable-pprof', '--max-wals', '5', '--pre-vote=false', '--enable-v2', '--'];
   const flags = parseMemberFlags(args, { ETCD_PROXY: 'off' });
   assert.deepEqual({ ...flags, notices: [] }, parse());
-  assert.deepEqual(remarked(flags), [
+  assert.deepEqual(noticesOf(flags), [
     ...['info ETCD_PROXY', 'info --enable-pprof', 'info --max-wals', 'info --pre-vote'],
     'warn --enable-v2',
   ]);

@@ -29,16 +29,11 @@ test('certificate files take precedence over auto-TLS', () => {
 });
 
 test('empty TLS flags enable nothing, and are not logged', () => {
-  const {
-    clientTls,
-    peerTls,
-    disabledChecks: undoneChecks,
-    notices,
-  } = parse(`--cert-file= --key-file=
+  const { clientTls, peerTls, disabledChecks, notices } = parse(`--cert-file= --key-file=
     --trusted-ca-file= --client-cert-auth=false --auto-tls=false --client-crl-file=
     --peer-cert-file= --peer-key-file= --peer-client-cert-auth=false --peer-cert-allowed-cn=
     --cipher-suites= --tls-min-version= --tls-max-version= --self-signed-cert-validity=0`);
-  assert.deepEqual([clientTls, peerTls, undoneChecks.size, notices], [null, null, 0, []]);
+  assert.deepEqual([clientTls, peerTls, disabledChecks.size, notices], [null, null, 0, []]);
 });
 
 test('client certificates are required as in etcd, with a warning if a requested certificate check has no effect', () => {
@@ -74,12 +69,12 @@ test('client certificates are required as in etcd, with a warning if a requested
     [`${peers} --peer-auto-tls`, 'peer', false, /^anyone who can reach the peer port can act/],
     ['--peer-client-cert-auth --peer-trusted-ca-file=a', 'peer', false, /is https/],
   ];
-  for (const [line, side, isDemanded, told] of table) {
+  for (const [line, side, isRequired, warning] of table) {
     const flags = parse(line);
-    assert.equal(flags[`${side}Tls`]?.requiresClientCert ?? false, isDemanded, line);
+    assert.equal(flags[`${side}Tls`]?.requiresClientCert ?? false, isRequired, line);
     const warnings = flags.notices.flatMap(({ level, msg }) => (level === 'warn' ? msg : []));
     const causes = [...flags.disabledChecks.values()].map(({ cause }) => cause);
-    assert.match([...warnings, ...causes].join(), told, line);
+    assert.match([...warnings, ...causes].join(), warning, line);
   }
 });
 
@@ -122,7 +117,7 @@ test('TLS settings that etcd rejects are rejected with an error that names the f
       /are mutually exclusive/,
     ],
   ] as const) {
-    const fits = (error: unknown) => error instanceof FlagError && reason.test(error.message);
-    assert.throws(() => parse(line), fits, line);
+    const matches = (error: unknown) => error instanceof FlagError && reason.test(error.message);
+    assert.throws(() => parse(line), matches, line);
   }
 });

@@ -8,15 +8,15 @@ import { YamlError } from '../../../../src/store/server/config/yaml/cursor.ts';
 import { readYaml, type YamlNode } from '../../../../src/store/server/config/yaml/yaml.ts';
 import { isDeep } from '../../../support/tiers.ts';
 
-function plain(node: YamlNode): unknown {
+function toPlainValue(node: YamlNode): unknown {
   if (node.kind === 'scalar') return node.text;
-  if (node.kind === 'list') return node.items.map(plain);
-  return Object.fromEntries(node.entries.map(({ key, value }) => [key, plain(value)]));
+  if (node.kind === 'list') return node.items.map(toPlainValue);
+  return Object.fromEntries(node.entries.map(({ key, value }) => [key, toPlainValue(value)]));
 }
 
-function ours(text: string): unknown {
+function parseWithOurs(text: string): unknown {
   try {
-    return plain(readYaml(text));
+    return toPlainValue(readYaml(text));
   } catch (error) {
     assert.ok(error instanceof YamlError, `${error} for ${JSON.stringify(text)}`);
     assert.ok(error.line >= 1 && error.line <= text.split('\n').length + 1);
@@ -25,7 +25,7 @@ function ours(text: string): unknown {
 }
 
 /** Parses with the `yaml` package, with all scalars as strings. Null if it rejects the document. */
-function theirs(text: string): unknown {
+function parseWithReference(text: string): unknown {
   const document = parseDocument(text, { schema: 'failsafe', uniqueKeys: false });
   if (document.errors.length > 0) return null;
   return JSON.parse(JSON.stringify(document.toJS() ?? {}, (_, value) => value ?? '')) || {};
@@ -92,7 +92,7 @@ function documentOf(random: Random): string {
  * Matches YAML that the `yaml` package and etcd parse differently: empty lines after an escaped line break, and a
  * quoted line that begins with #.
  */
-const unlikeEtcd = /\\\n[ \t]*\n|['"].*\n *#.*['"]/s;
+const differsFromEtcd = /\\\n[ \t]*\n|['"].*\n *#.*['"]/s;
 
 const rounds = isDeep ? 100_000 : 1000;
 
@@ -101,7 +101,7 @@ test('the YAML parser agrees with the yaml package on documents that the package
   let read = 0;
   for (let round = 0; round < rounds; round++) {
     const text = documentOf(random);
-    const [found, expected] = [ours(text), theirs(text)];
+    const [found, expected] = [parseWithOurs(text), parseWithReference(text)];
     if (found instanceof YamlError || expected === null) continue;
     assert.deepEqual(found, expected, JSON.stringify(text));
     read++;
@@ -119,11 +119,11 @@ test('the YAML parser agrees with the yaml package on mutated documents, or reje
       const at = nextInteger(random, 0, text.length - 1);
       text = `${text.slice(0, at)}${textOf(random, 2)}${text.slice(at + nextInteger(random, 0, 2), -1)}\n`;
     }
-    const found = ours(text);
+    const found = parseWithOurs(text);
     if (found instanceof YamlError) refused++;
-    const expected = found instanceof YamlError ? null : theirs(text);
+    const expected = found instanceof YamlError ? null : parseWithReference(text);
     // Like etcd, the parser ignores the indentation inside brackets and quotes.
-    if (expected === null || unlikeEtcd.test(text)) continue;
+    if (expected === null || differsFromEtcd.test(text)) continue;
     assert.deepEqual(found, expected, JSON.stringify(text));
     compared++;
   }
@@ -134,12 +134,12 @@ test('the YAML parser agrees with the yaml package on mutated documents, or reje
 });
 
 test('YAML lines inside brackets and quotes need no indentation, as in etcd', () => {
-  assert.deepEqual(ours('a: "b,\nc"'), { a: 'b, c' });
-  assert.deepEqual(ours('a: [\n  b, # one\nc\n]\n'), { a: ['b', 'c'] });
+  assert.deepEqual(parseWithOurs('a: "b,\nc"'), { a: 'b, c' });
+  assert.deepEqual(parseWithOurs('a: [\n  b, # one\nc\n]\n'), { a: ['b', 'c'] });
 });
 
 test('invalid or unsupported YAML is rejected with its line number', () => {
-  const wrong: [text: string, line: number, reason: RegExp][] = [
+  const invalid: [text: string, line: number, reason: RegExp][] = [
     ['a:\n\tb: c', 2, /not with tabs/],
     ['a: b\n  c: d', 2, /check the indentation/],
     ['a:\n    b: c\n  d: e', 3, /indentation matches none/],
@@ -158,10 +158,10 @@ test('invalid or unsupported YAML is rejected with its line number', () => {
     ['a: b\n\ufeffc: d', 2, /U\+FEFF/],
     [`a: ${'['.repeat(100_000)}`, 1, /too deeply/],
   ];
-  for (const [text, line, reason] of wrong) {
-    const fault = ours(text);
-    assert.ok(fault instanceof YamlError, text);
-    assert.match(fault.message, reason);
-    assert.equal(fault.line, line, text);
+  for (const [text, line, reason] of invalid) {
+    const error = parseWithOurs(text);
+    assert.ok(error instanceof YamlError, text);
+    assert.match(error.message, reason);
+    assert.equal(error.line, line, text);
   }
 });

@@ -67,7 +67,7 @@ async function until(isDone: () => boolean | Promise<boolean>): Promise<void> {
 const get = (path: string): Promise<Response> =>
   fetch(`http://127.0.0.1:${port}/${path}`, { headers: { connection: 'close' } });
 
-const passes = async (): Promise<number> =>
+const scrubPassCount = async (): Promise<number> =>
   Number(/^raftwright_scrub_passes_total (\d+)/m.exec(await (await get('metrics')).text())?.[1]);
 
 const putKeys = async (from: number, to: number): Promise<void> => {
@@ -111,7 +111,7 @@ async function tableOfSnapshot(): Promise<string> {
   return `state/${tables.toSorted((a, b) => b.bytes - a.bytes)[0]?.file}`;
 }
 
-const changed = (bytes: Buffer, at: number): Buffer =>
+const withFlippedBit = (bytes: Buffer, at: number): Buffer =>
   bytes.length === 0 ? Buffer.from('x') : Buffer.from(bytes).fill((bytes[at] ?? 0) ^ 1, at, at + 1);
 
 /** The offset of the middle of a file's used part. */
@@ -119,21 +119,21 @@ const middleOf = (bytes: Buffer): number =>
   Math.floor((bytes.findLastIndex(Boolean) + 1 || bytes.length) / 2);
 
 /** The kinds of corruption. Each returns the new contents of a file, or null to delete it. */
-const ways = {
-  changed: (bytes: Buffer) => changed(bytes, middleOf(bytes)),
+const corruptions = {
+  changed: (bytes: Buffer) => withFlippedBit(bytes, middleOf(bytes)),
   cut: (bytes: Buffer) => bytes.subarray(0, middleOf(bytes)),
   empty: () => Buffer.alloc(0),
   missing: () => null,
-  'changed at its end': (bytes: Buffer) => changed(bytes, bytes.length - 1),
+  'changed at its end': (bytes: Buffer) => withFlippedBit(bytes, bytes.length - 1),
   'of another format': (bytes: Buffer) =>
     Buffer.from(bytes.toString('latin1').replace(/(?<="format": ?|^RLM)1/, '3'), 'latin1'),
 };
 
-type Way = keyof typeof ways;
+type Corruption = keyof typeof corruptions;
 
-function damage(file: string, way: Way): void {
+function damage(file: string, corruption: Corruption): void {
   const path = join(data, file);
-  const bytes = ways[way](readFileSync(path));
+  const bytes = corruptions[corruption](readFileSync(path));
   if (bytes === null) rmSync(path);
   else writeFileSync(path, bytes);
 }
@@ -151,7 +151,7 @@ function outcomeIn(lines: readonly string[], file: string): Outcome {
   return line.includes('is written again') ? 'repaired' : 'damaged';
 }
 
-async function atStart(file: string): Promise<Outcome> {
+async function outcomeOfStartup(file: string): Promise<Outcome> {
   const started = await start().catch(messageOf);
   if (typeof started === 'string') {
     assert.equal(outcomeIn([started], file), 'damaged', started);
@@ -159,7 +159,7 @@ async function atStart(file: string): Promise<Outcome> {
   }
   const { member, lines } = started;
   try {
-    await until(async () => outcomeIn(lines, file) === 'damaged' || (await passes()) > 0);
+    await until(async () => outcomeIn(lines, file) === 'damaged' || (await scrubPassCount()) > 0);
     const outcome = outcomeIn(lines, file);
     if (outcome !== 'damaged') assert.equal((await keysAt(port)).length, keyCount);
     return outcome;
@@ -168,7 +168,7 @@ async function atStart(file: string): Promise<Outcome> {
   }
 }
 
-async function byVerify(file: string): Promise<Outcome> {
+async function outcomeOfVerify(file: string): Promise<Outcome> {
   const { findings, harmless } = await examineDirectory(logStoreDisk(data));
   const [finding] = [...findings, ...harmless];
   if (finding === undefined) return 'harmless';
@@ -177,12 +177,12 @@ async function byVerify(file: string): Promise<Outcome> {
   return findings.length > 0 ? 'damaged' : 'repaired';
 }
 
-const usual: readonly Way[] = ['changed', 'cut', 'empty', 'missing'];
+const defaultCorruptions: readonly Corruption[] = ['changed', 'cut', 'empty', 'missing'];
 
-interface Row {
+interface TestCase {
   readonly name: string;
   readonly file?: () => string | Promise<string>;
-  readonly ways?: readonly Way[];
+  readonly corruptions?: readonly Corruption[];
   /** The expected result of the scrubber, of startup and of `wal verify`. Null skips that check. */
   readonly outcomes: readonly [
     scrub: Outcome | null,
@@ -191,39 +191,63 @@ interface Row {
   ];
 }
 
-const always = (outcome: Outcome): Row['outcomes'] => [outcome, outcome, outcome];
-const onlyWhileRunning: Row['outcomes'] = ['repaired', 'damaged', 'damaged'];
+const always = (outcome: Outcome): TestCase['outcomes'] => [outcome, outcome, outcome];
+const onlyWhileRunning: TestCase['outcomes'] = ['repaired', 'damaged', 'damaged'];
 
-const rows: readonly Row[] = [
-  { name: 'store.json', ways: [...usual, 'of another format'], outcomes: onlyWhileRunning },
+const cases: readonly TestCase[] = [
   {
-    name: 'cluster.json',
-    ways: ['changed', 'cut', 'empty', 'of another format'],
+    name: 'store.json',
+    corruptions: [...defaultCorruptions, 'of another format'],
     outcomes: onlyWhileRunning,
   },
-  { name: 'cluster.json', ways: ['missing'], outcomes: always('repaired') },
-  { name: 'members.json', ways: ['changed', 'cut', 'empty'], outcomes: onlyWhileRunning },
+  {
+    name: 'cluster.json',
+    corruptions: ['changed', 'cut', 'empty', 'of another format'],
+    outcomes: onlyWhileRunning,
+  },
+  { name: 'cluster.json', corruptions: ['missing'], outcomes: always('repaired') },
+  { name: 'members.json', corruptions: ['changed', 'cut', 'empty'], outcomes: onlyWhileRunning },
   // Startup can rebuild a missing members.json from the flags, which `wal verify` does not have.
-  { name: 'members.json', ways: ['missing'], outcomes: ['repaired', 'repaired', 'damaged'] },
-  { name: 'compaction.json', ways: ['changed', 'cut', 'empty'], outcomes: always('repaired') },
-  { name: 'compaction.json', ways: ['missing'], outcomes: ['repaired', 'harmless', 'harmless'] },
-  { name: 'state/manifest', ways: [...usual, 'of another format'], outcomes: always('repaired') },
-  { name: 'log-directory', ways: ['cut', 'empty'], outcomes: ['repaired', 'repaired', 'damaged'] },
+  { name: 'members.json', corruptions: ['missing'], outcomes: ['repaired', 'repaired', 'damaged'] },
+  {
+    name: 'compaction.json',
+    corruptions: ['changed', 'cut', 'empty'],
+    outcomes: always('repaired'),
+  },
+  {
+    name: 'compaction.json',
+    corruptions: ['missing'],
+    outcomes: ['repaired', 'harmless', 'harmless'],
+  },
+  {
+    name: 'state/manifest',
+    corruptions: [...defaultCorruptions, 'of another format'],
+    outcomes: always('repaired'),
+  },
+  {
+    name: 'log-directory',
+    corruptions: ['cut', 'empty'],
+    outcomes: ['repaired', 'repaired', 'damaged'],
+  },
   // To startup, a wrong pointer file looks like a moved WAL directory. `wal verify` cannot find the log at all.
-  { name: 'log-directory', ways: ['changed', 'missing'], outcomes: ['repaired', 'harmless', null] },
-  { name: 'log/data-directory', ways: ['cut', 'empty'], outcomes: always('repaired') },
+  {
+    name: 'log-directory',
+    corruptions: ['changed', 'missing'],
+    outcomes: ['repaired', 'harmless', null],
+  },
+  { name: 'log/data-directory', corruptions: ['cut', 'empty'], outcomes: always('repaired') },
   {
     name: 'log/data-directory',
-    ways: ['changed', 'missing'],
+    corruptions: ['changed', 'missing'],
     outcomes: ['repaired', 'harmless', 'harmless'],
   },
   {
     name: 'force-new-cluster-was-set',
-    ways: ['changed', 'missing'],
+    corruptions: ['changed', 'missing'],
     outcomes: ['repaired', null, 'harmless'],
   },
   ...['lock', 'log/lock', 'state/lock'].map(
-    (name): Row => ({ name, outcomes: ['repaired', null, null] }),
+    (name): TestCase => ({ name, outcomes: ['repaired', null, null] }),
   ),
   {
     name: 'the snapshot',
@@ -234,7 +258,7 @@ const rows: readonly Row[] = [
   {
     name: 'a complete segment',
     file: segment(-3),
-    ways: [...usual, 'changed at its end'],
+    corruptions: [...defaultCorruptions, 'changed at its end'],
     outcomes: always('damaged'),
   },
   { name: 'the current segment', file: segment(-2), outcomes: always('damaged') },
@@ -242,53 +266,63 @@ const rows: readonly Row[] = [
   {
     name: 'the current segment',
     file: segment(-2),
-    ways: ['changed at its end'],
+    corruptions: ['changed at its end'],
     outcomes: ['damaged', 'harmless', 'harmless'],
   },
-  { name: 'the blank segment', file: segment(-1), ways: ['changed'], outcomes: always('damaged') },
   {
     name: 'the blank segment',
     file: segment(-1),
-    ways: ['cut', 'empty', 'missing'],
+    corruptions: ['changed'],
+    outcomes: always('damaged'),
+  },
+  {
+    name: 'the blank segment',
+    file: segment(-1),
+    corruptions: ['cut', 'empty', 'missing'],
     outcomes: ['damaged', 'harmless', 'harmless'],
   },
 ];
 
-for (const { name, file: fileOf = () => name, ways: tried = usual, outcomes } of rows) {
+for (const {
+  name,
+  file: fileOf = () => name,
+  corruptions: selected = defaultCorruptions,
+  outcomes,
+} of cases) {
   const [scrub, onStart, verify] = outcomes;
 
-  test(`the scrubber classifies corruption correctly: ${name}, ${tried.join(' or ')}`, async () => {
-    for (const way of tried) {
+  test(`the scrubber classifies corruption correctly: ${name}, ${selected.join(' or ')}`, async () => {
+    for (const corruption of selected) {
       reset();
       const { member, lines } = await start();
       try {
         await member.ready;
         const file = await fileOf();
-        const isNamed = (): boolean => outcomeIn(lines, file) !== 'harmless';
+        const isReported = (): boolean => outcomeIn(lines, file) !== 'harmless';
         // Repeat the corruption, because the member may overwrite a small file before the scrubber reads it.
-        while (!isNamed()) {
-          damage(file, way);
-          const before = await passes();
-          await until(async () => isNamed() || (await passes()) > before + 2);
+        while (!isReported()) {
+          damage(file, corruption);
+          const before = await scrubPassCount();
+          await until(async () => isReported() || (await scrubPassCount()) > before + 2);
         }
-        assert.equal(outcomeIn(lines, file), scrub, way);
-        assert.equal((await get('readyz')).ok, scrub === 'repaired', way);
+        assert.equal(outcomeIn(lines, file), scrub, corruption);
+        assert.equal((await get('readyz')).ok, scrub === 'repaired', corruption);
         if (scrub === 'repaired') await putKeys(0, 1);
       } finally {
         await member.stop();
       }
-      if (scrub === 'repaired') assert.equal(await byVerify(''), 'harmless', way);
+      if (scrub === 'repaired') assert.equal(await outcomeOfVerify(''), 'harmless', corruption);
     }
   });
 
   if (onStart === null && verify === null) continue;
-  test(`wal verify and startup classify corruption correctly: ${name}, ${tried.join(' or ')}`, async () => {
-    for (const way of tried) {
+  test(`wal verify and startup classify corruption correctly: ${name}, ${selected.join(' or ')}`, async () => {
+    for (const corruption of selected) {
       reset();
       const file = await fileOf();
-      damage(file, way);
-      if (verify !== null) assert.equal(await byVerify(file), verify, way);
-      if (onStart !== null) assert.equal(await atStart(file), onStart, way);
+      damage(file, corruption);
+      if (verify !== null) assert.equal(await outcomeOfVerify(file), verify, corruption);
+      if (onStart !== null) assert.equal(await outcomeOfStartup(file), onStart, corruption);
     }
   });
 }
@@ -298,7 +332,7 @@ test('the corruption test cases cover every file in the data directory', () => {
     .filter((name) => statSync(join(original, name)).isFile())
     .filter((name) => !/\.(wal|snapshot|table)$|^reserve/.test(name));
   assert.deepEqual(
-    files.filter((file) => !rows.some(({ name }) => name === file)),
+    files.filter((file) => !cases.some(({ name }) => name === file)),
     [],
   );
 });
@@ -352,7 +386,7 @@ test('wal verify reports a corrupt file in text and JSON, and its advice for mem
   const { findings } = JSON.parse((await run(program, ['wal', 'verify', data, '--json'])).stdout);
   assert.equal(findings[0].message, 'members.json is damaged: its checksum is wrong');
   damage('members.json', 'missing');
-  assert.equal(await atStart('members.json'), 'repaired');
+  assert.equal(await outcomeOfStartup('members.json'), 'repaired');
 });
 
 test('a member that lost members.json refuses to start if its flags list different members', async () => {

@@ -19,19 +19,19 @@ import { parseMemberFlags } from '../../../../src/store/server/config/flags.ts';
 import { logStoreDisk } from '../../../../src/store/server/directory/log-directory.ts';
 import { prepareDirectory } from '../../../../src/store/server/start/prepare-directory.ts';
 import { repositoryFile, run } from '../../../support/process.ts';
-import { StoreClient, writtenTo } from '../backups.ts';
+import { StoreClient, writeSampleData } from '../backups.ts';
 import { Members, post, program } from '../members.ts';
 import {
   directoryWith,
   etcdDirectory,
   newDirectory,
-  restored,
+  runRestore,
   stateOf,
 } from '../takeover/states.ts';
 
 const segment = '0000000001.wal';
 
-const prepared = (data: string, ...flags: readonly string[]): Promise<void> =>
+const prepare = (data: string, ...flags: readonly string[]): Promise<void> =>
   prepareDirectory(parseMemberFlags(['--data-dir', data, ...flags], {}), () => {});
 
 function copyOf(directory: string): string {
@@ -46,106 +46,106 @@ function moveLog(from: string, to: string): void {
   }
 }
 
-const member = (): string => copyOf(repositoryFile('test/store/server/restored-member'));
-const expected = await stateOf(member());
+const copyOfFixture = (): string => copyOf(repositoryFile('test/store/server/restored-member'));
+const expected = await stateOf(copyOfFixture());
 const bootstrapOf = (data: string): { readonly cluster: string; readonly first: string[] } =>
   JSON.parse(readFileSync(join(data, 'members.json'), 'utf8'));
 
 test('the WAL moves to --wal-dir, and is never lost when that flag changes', async () => {
-  const [data, wal, other] = [member(), join(newDirectory(), 'wal'), newDirectory()];
-  await prepared(data, '--wal-dir=');
-  await prepared(data, '--wal-dir', `${data}/`);
+  const [data, wal, other] = [copyOfFixture(), join(newDirectory(), 'wal'), newDirectory()];
+  await prepare(data, '--wal-dir=');
+  await prepare(data, '--wal-dir', `${data}/`);
   assert.ok(!existsSync(join(data, 'log-directory')));
-  await prepared(data, '--wal-dir', wal);
+  await prepare(data, '--wal-dir', wal);
   assert.deepEqual(
     [data, wal].map((it) => existsSync(join(it, segment))),
     [false, true],
   );
   assert.deepEqual(await stateOf(data), expected);
-  await restored(data, '--data-dir', newDirectory());
+  await runRestore(data, '--data-dir', newDirectory());
 
-  await assert.rejects(prepared(data), /the log of .* is in .*mkdir -p .* && mv /);
-  await assert.rejects(prepared(data, '--wal-dir', other), /the log of .* is in/);
-  await assert.rejects(prepared(newDirectory(), '--wal-dir', wal), /does not belong to/);
+  await assert.rejects(prepare(data), /the log of .* is in .*mkdir -p .* && mv /);
+  await assert.rejects(prepare(data, '--wal-dir', other), /the log of .* is in/);
+  await assert.rejects(prepare(newDirectory(), '--wal-dir', wal), /does not belong to/);
   moveLog(wal, other);
   await assert.rejects(stateOf(data), /segments of the log are missing. If you have moved them/);
-  await assert.rejects(prepared(data), /is not in/);
-  await prepared(data, '--wal-dir', other);
+  await assert.rejects(prepare(data), /is not in/);
+  await prepare(data, '--wal-dir', other);
   assert.deepEqual(await stateOf(data), expected);
   moveLog(other, data);
-  await prepared(data);
+  await prepare(data);
   assert.deepEqual(await stateOf(data), expected);
 });
 
 test('moving the log to --wal-dir resumes after a crash, but never overwrites another log', async () => {
   for (const isDeleted of [false, true]) {
-    const data = member();
+    const data = copyOfFixture();
     const wal = directoryWith({ [segment]: readFileSync(join(data, segment)) });
     if (isDeleted) rmSync(join(data, segment));
-    await prepared(data, '--wal-dir', wal);
+    await prepare(data, '--wal-dir', wal);
     assert.deepEqual(await stateOf(data), expected);
   }
-  const data = member();
+  const data = copyOfFixture();
   const older = directoryWith({ [segment]: readFileSync(join(data, segment)).subarray(0, 400) });
-  await assert.rejects(prepared(data, '--wal-dir', older), /both .* contain a log/);
+  await assert.rejects(prepare(data, '--wal-dir', older), /both .* contain a log/);
   await assert.rejects(
-    prepared(data, '--wal-dir', directoryWith({ [segment]: 'x' })),
+    prepare(data, '--wal-dir', directoryWith({ [segment]: 'x' })),
     /does not belong/,
   );
 });
 
 test("a copied data directory never uses the original's log, even after the original was moved", async () => {
-  const [first, data, wal] = [member(), newDirectory(), newDirectory()];
-  await prepared(first, '--wal-dir', wal);
+  const [first, data, wal] = [copyOfFixture(), newDirectory(), newDirectory()];
+  await prepare(first, '--wal-dir', wal);
   renameSync(first, data);
-  await prepared(data, '--wal-dir', wal);
+  await prepare(data, '--wal-dir', wal);
   const copy = copyOf(data);
-  await assert.rejects(prepared(copy, '--wal-dir', wal, '--force-new-cluster'), /, but to /);
-  await assert.rejects(prepared(copy), (error) => !`${error}`.includes(wal));
-  await prepared(copy, '--wal-dir', copyOf(wal), '--force-new-cluster');
+  await assert.rejects(prepare(copy, '--wal-dir', wal, '--force-new-cluster'), /, but to /);
+  await assert.rejects(prepare(copy), (error) => !`${error}`.includes(wal));
+  await prepare(copy, '--wal-dir', copyOf(wal), '--force-new-cluster');
   assert.deepEqual(await stateOf(data), expected);
 });
 
 test('--force-new-cluster preserves the pending revision bump of a restore', async () => {
-  const [raised, kept] = [newDirectory(), etcdDirectory()];
-  await restored(member(), '--data-dir', raised);
-  await restored(kept, '--data-dir', kept);
-  for (const data of [raised, kept]) {
-    await prepared(data, '--force-new-cluster');
+  const [bumped, kept] = [newDirectory(), etcdDirectory()];
+  await runRestore(copyOfFixture(), '--data-dir', bumped);
+  await runRestore(kept, '--data-dir', kept);
+  for (const data of [bumped, kept]) {
+    await prepare(data, '--force-new-cluster');
     const { files, isRaisePending } = await readDirectory(
       logStoreDisk(data),
       newDirectory(),
       () => {},
     );
     await files.close();
-    assert.equal(isRaisePending, data === raised);
+    assert.equal(isRaisePending, data === bumped);
   }
 });
 
 test("the pointer file stores the WAL directory's path, as a relative path if it is inside the data directory", async () => {
-  const data = member();
+  const data = copyOfFixture();
   mkdirSync(join(data, 'wal'));
   moveLog(data, join(data, 'wal'));
   writeFileSync(join(data, 'log-directory'), 'wal\n');
   assert.deepEqual(await stateOf(data), expected);
-  const moved = member();
-  await prepared(moved, '--wal-dir', join(moved, 'wal'));
+  const moved = copyOfFixture();
+  await prepare(moved, '--wal-dir', join(moved, 'wal'));
   assert.equal(readFileSync(join(moved, 'log-directory'), 'utf8'), 'wal\n');
 });
 
 test('a member that resets its data directory also deletes its log in --wal-dir', async () => {
-  const [data, wal] = [member(), newDirectory()];
-  await prepared(data, '--wal-dir', wal);
+  const [data, wal] = [copyOfFixture(), newDirectory()];
+  await prepare(data, '--wal-dir', wal);
   discardStore(data);
   assert.deepEqual(readdirSync(wal), ['data-directory']);
-  await prepared(data, '--wal-dir', wal);
+  await prepare(data, '--wal-dir', wal);
   assert.deepEqual(readdirSync(data).sort(), ['log-directory', 'store.json.tmp']);
 });
 
 test('--force-new-cluster keeps all data, and takes effect again only after a start without the flag', async () => {
-  const [data, wal] = [member(), ['--wal-dir', newDirectory()]];
+  const [data, wal] = [copyOfFixture(), ['--wal-dir', newDirectory()]];
   const clusterAfter = async (flag: string): Promise<string> => {
-    await prepared(data, flag, '--name=a', '--initial-cluster=a=http://a:1,b=http://b:1', ...wal);
+    await prepare(data, flag, '--name=a', '--initial-cluster=a=http://a:1,b=http://b:1', ...wal);
     return bootstrapOf(data).cluster;
   };
   const first = bootstrapOf(data).cluster;
@@ -160,23 +160,27 @@ test('--force-new-cluster keeps all data, and takes effect again only after a st
 });
 
 test('a crash during --force-new-cluster leaves either the old cluster or the new one', async () => {
-  const forced = member();
-  await prepared(forced, '--force-new-cluster');
+  const forced = copyOfFixture();
+  await prepare(forced, '--force-new-cluster');
   const names = readdirSync(forced).sort();
   const crashed = (data: string, stage: string): string => {
     cpSync(forced, join(data, stage), { recursive: true });
     return data;
   };
-  const early = crashed(member(), 'new-cluster.tmp');
-  await prepared(early);
-  assert.deepEqual(readdirSync(early), readdirSync(member()));
+  const early = crashed(copyOfFixture(), 'new-cluster.tmp');
+  await prepare(early);
+  assert.deepEqual(readdirSync(early), readdirSync(copyOfFixture()));
 
-  const halfDeleted = crashed(member(), 'new-cluster-complete.snapshot');
+  const halfDeleted = crashed(copyOfFixture(), 'new-cluster-complete.snapshot');
   rmSync(join(halfDeleted, 'store.json'));
   const halfMoved = crashed(newDirectory(), 'new-cluster-moving.snapshot');
   renameSync(join(halfMoved, 'new-cluster-moving.snapshot', segment), join(halfMoved, segment));
-  for (const data of [crashed(member(), 'new-cluster-complete.snapshot'), halfDeleted, halfMoved]) {
-    await prepared(data, '--force-new-cluster');
+  for (const data of [
+    crashed(copyOfFixture(), 'new-cluster-complete.snapshot'),
+    halfDeleted,
+    halfMoved,
+  ]) {
+    await prepare(data, '--force-new-cluster');
     assert.deepEqual(readdirSync(data).sort(), names);
     assert.deepEqual(bootstrapOf(data), bootstrapOf(forced));
     assert.deepEqual((await stateOf(data)).keys, expected.keys);
@@ -186,7 +190,7 @@ test('a crash during --force-new-cluster leaves either the old cluster or the ne
 test('with --force-new-cluster, one survivor of three continues alone, rejects a former member, and can add members', async () => {
   const members = await Members.start(3);
   const client = await StoreClient.of(members);
-  await writtenTo(client);
+  await writeSampleData(client);
   const before = await client.all();
   await Promise.all([0, 1, 2].map((at) => members.kill(at)));
   const wal = newDirectory();

@@ -4,7 +4,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { Report, ReportedProblem } from '../../../../src/store/api/doctor.ts';
 import { diagnose } from '../../../../src/store/server/doctor/diagnose.ts';
-import { earlier, gone, listing, reportOf, three } from './reports.ts';
+import { listing, olderVersion, reportOf, threeReports, unreachable } from './reports.ts';
 
 /** Summarizes a diagnosis: its verdict, how many voters may still fail, and the title of each finding. */
 function outline(reports: readonly Report[]): unknown[] {
@@ -21,12 +21,12 @@ const problem = (kind: string, more: Partial<ReportedProblem> = {}): ReportedPro
   ...more,
 });
 
-const dead = { sees: { n3: gone } };
+const dead = { sees: { n3: unreachable } };
 const withoutN3 = [reportOf('n1', dead), reportOf('n2', dead)];
-const alone = reportOf('n3', { leader: '', sees: { n1: gone, n2: gone } });
+const alone = reportOf('n3', { leader: '', sees: { n1: unreachable, n2: unreachable } });
 
 test('the doctor reports how many failures a healthy cluster tolerates', () => {
-  const { summary, findings } = diagnose(three());
+  const { summary, findings } = diagnose(threeReports());
   assert.equal(
     summary,
     'The cluster is healthy. n1 leads, and 3 of 3 voters work. The cluster tolerates 1 more failure.',
@@ -75,12 +75,16 @@ test("the doctor merges both sides of a partition into one finding, using the ma
   const expected = ['attention', 0, 'n3 has no connection to or from n1 and n2'];
   assert.deepEqual(outline([{ ...alone, appliedIndex: 10 }, ...withoutN3]), expected);
   // The partitioned former leader still believes that it leads.
-  const former = reportOf('n3', { leader: 'n3', term: 1, sees: { n1: gone, n2: gone } });
+  const former = reportOf('n3', {
+    leader: 'n3',
+    term: 1,
+    sees: { n1: unreachable, n2: unreachable },
+  });
   assert.deepEqual(outline([former, ...withoutN3]), expected);
 });
 
 test('the doctor reports the direction of a one-way link failure', () => {
-  const reports = three({}, { n2: { sees: { n3: { isConnected: false } } } });
+  const reports = threeReports({}, { n2: { sees: { n3: { isConnected: false } } } });
   assert.deepEqual(outline(reports), ['attention', 1, 'n2 cannot connect to n3']);
   // Either n2 collects the reports and its request is lost, or n3 does and the response is lost.
   assert.deepEqual(outline(reports.slice(0, 2)), ['attention', 1, 'n2 cannot connect to n3']);
@@ -92,13 +96,13 @@ test('the doctor reports the direction of a one-way link failure', () => {
 });
 
 test('the doctor reports a cluster as broken if it has no leader, or its leader commits nothing', () => {
-  assert.deepEqual(outline(three({ leader: '' })), [
+  assert.deepEqual(outline(threeReports({ leader: '' })), [
     'broken',
     1,
     'Enough voters are running, but there is no leader',
   ]);
-  assert.equal(diagnose(three({}, { n1: { leader: '' } })).verdict, 'broken');
-  assert.deepEqual(outline(three({ isStuck: true })), [
+  assert.equal(diagnose(threeReports({}, { n1: { leader: '' } })).verdict, 'broken');
+  assert.deepEqual(outline(threeReports({ isStuck: true })), [
     'broken',
     1,
     'n1 leads, but has not committed a write for several seconds',
@@ -106,34 +110,38 @@ test('the doctor reports a cluster as broken if it has no leader, or its leader 
 });
 
 test('a report from before an election does not make the doctor report a lost quorum', () => {
-  const sees = { n1: gone };
+  const sees = { n1: unreachable };
   const reports = [reportOf('n2', { sees }), reportOf('n3', { leader: 'n2', term: 3, sees })];
   assert.deepEqual(outline(reports).slice(0, 3), ['attention', 0, 'n1 is unreachable']);
 });
 
 test('the doctor reports lag only for entries committed seconds ago, not merely because the cluster is busy', () => {
   const busy = { n1: { commitIndex: 50_000, appliedIndex: 50_000 } };
-  assert.deepEqual(outline(three({}, busy)), ['well', 1]);
-  assert.deepEqual(outline(three({}, { n3: { appliedIndex: 80 } })), [
+  assert.deepEqual(outline(threeReports({}, busy)), ['well', 1]);
+  assert.deepEqual(outline(threeReports({}, { n3: { appliedIndex: 80 } })), [
     'attention',
     1,
     'n3 lags 20 entries behind',
   ]);
   const stalled = { n1: { sees: { n3: { matchIndex: 70 } } } };
-  assert.deepEqual(outline(three({}, stalled)), ['attention', 0, 'n3 lags 30 entries behind']);
+  assert.deepEqual(outline(threeReports({}, stalled)), [
+    'attention',
+    0,
+    'n3 lags 30 entries behind',
+  ]);
 });
 
 test('the doctor attributes the lag of a member with a full disk to space, not to speed', () => {
   const { findings } = diagnose(
-    three({}, { n3: { appliedIndex: 80, problems: [problem('space')] } }),
+    threeReports({}, { n3: { appliedIndex: 80, problems: [problem('space')] } }),
   );
   assert.match(findings.find(({ what }) => what.includes('lags'))?.cause ?? '', /disk space/);
 });
 
 test('the doctor lists a disk as slow only if its member reports it', () => {
   const slow = { syncCount: 20, usualSyncMicros: 60_000, slowSyncMicros: 90_000 };
-  assert.deepEqual(outline(three(slow)), ['well', 1]);
-  const reports = three(
+  assert.deepEqual(outline(threeReports(slow)), ['well', 1]);
+  const reports = threeReports(
     {},
     { n2: { problems: [problem('disk')] }, n3: { ...slow, problems: [problem('disk')] } },
   );
@@ -142,7 +150,7 @@ test('the doctor lists a disk as slow only if its member reports it', () => {
 
 test('the doctor warns about the quota before writes are rejected', () => {
   const filled = (stateBytes: number, more = {}): unknown[] =>
-    outline(three({ stateBytes, compactsRegularly: true, ...more }));
+    outline(threeReports({ stateBytes, compactsRegularly: true, ...more }));
   assert.deepEqual(filled(790_000), ['well', 1]);
   assert.deepEqual(filled(800_000, { problems: [problem('quota')] }), [
     'attention',
@@ -152,7 +160,7 @@ test('the doctor warns about the quota before writes are rejected', () => {
   assert.deepEqual(filled(1_000_001, { isFull: true, problems: [problem('alarm')] }), [
     ...['broken', 1, 'n1, n2 and n3 have a NOSPACE alarm: puts and new leases are refused'],
   ]);
-  assert.deepEqual(outline(three({}, { n2: { quotaBytes: 2 ** 50 } })), [
+  assert.deepEqual(outline(threeReports({}, { n2: { quotaBytes: 2 ** 50 } })), [
     'well',
     1,
     'The members have different quotas',
@@ -161,15 +169,18 @@ test('the doctor warns about the quota before writes are rejected', () => {
 
 test('the doctor notes an uncompacted history, and warns once it is large', () => {
   const never = 'The history is never compacted';
-  assert.deepEqual(outline(three({ revision: 2000 })), ['well', 1, never]);
-  assert.deepEqual(outline(three({ revision: 200_000 })), ['attention', 1, never]);
-  assert.deepEqual(outline(three({ stateBytes: 300_000 })), ['attention', 1, never]);
-  assert.deepEqual(outline(three({ revision: 200_000, compactsRegularly: true })), ['well', 1]);
+  assert.deepEqual(outline(threeReports({ revision: 2000 })), ['well', 1, never]);
+  assert.deepEqual(outline(threeReports({ revision: 200_000 })), ['attention', 1, never]);
+  assert.deepEqual(outline(threeReports({ stateBytes: 300_000 })), ['attention', 1, never]);
+  assert.deepEqual(outline(threeReports({ revision: 200_000, compactsRegularly: true })), [
+    'well',
+    1,
+  ]);
   const idle = { revision: 5, compactRevision: 5, uncompactedSeconds: 30 * 3600 };
-  assert.deepEqual(outline(three({ ...idle, stateBytes: 300_000 })), ['well', 1]);
+  assert.deepEqual(outline(threeReports({ ...idle, stateBytes: 300_000 })), ['well', 1]);
   const byClients = { revision: 200_000, compactRevision: 5 };
-  assert.deepEqual(outline(three(byClients)), ['well', 1]);
-  assert.deepEqual(outline(three({ ...byClients, uncompactedSeconds: 30 * 3600 })), [
+  assert.deepEqual(outline(threeReports(byClients)), ['well', 1]);
+  assert.deepEqual(outline(threeReports({ ...byClients, uncompactedSeconds: 30 * 3600 })), [
     'attention',
     1,
     'The history has not been compacted for 30 hours',
@@ -177,7 +188,7 @@ test('the doctor notes an uncompacted history, and warns once it is large', () =
 });
 
 test('the doctor lists a corrupt member only once', () => {
-  const reports = three({ sees: { n2: { isCorrupt: true } }, problems: [problem('alarm')] });
+  const reports = threeReports({ sees: { n2: { isCorrupt: true } }, problems: [problem('alarm')] });
   assert.deepEqual(outline(reports), [
     'attention',
     1,
@@ -187,30 +198,33 @@ test('the doctor lists a corrupt member only once', () => {
 
 test('the doctor names a corrupt member and its file, even if that member only sends repair requests', () => {
   const damage = '/d/0000000001.wal, byte 7 is damaged: a record has changed';
-  const own = { ...problem('damage'), what: 'this member is damaged, and is not ready' };
-  const running = three({ sees: { n2: { damage } } }, { n2: { problems: [own] } });
+  const damageProblem = { ...problem('damage'), what: 'this member is damaged, and is not ready' };
+  const running = threeReports({ sees: { n2: { damage } } }, { n2: { problems: [damageProblem] } });
   assert.deepEqual(outline(running), ['attention', 1, 'n2 is damaged, and is not ready']);
-  const petitioning = ['n1', 'n3'].map((node) =>
-    reportOf(node, { sees: { n2: { ...gone, damage } } }),
+  const requestingRepair = ['n1', 'n3'].map((node) =>
+    reportOf(node, { sees: { n2: { ...unreachable, damage } } }),
   );
-  assert.deepEqual(outline(petitioning), [
+  assert.deepEqual(outline(requestingRepair), [
     'attention',
     0,
     'n2 is damaged, and does not participate',
   ]);
-  for (const reports of [running, petitioning])
+  for (const reports of [running, requestingRepair])
     assert.equal(diagnose(reports).findings[0]?.cause, damage);
   // The others may not have heard yet that the member has healed.
-  assert.deepEqual(outline(three({ sees: { n2: { damage } } }, { n2: { sees: {} } })), ['well', 1]);
+  assert.deepEqual(outline(threeReports({ sees: { n2: { damage } } }, { n2: { sees: {} } })), [
+    'well',
+    1,
+  ]);
 });
 
 test('the doctor shows older members that send no report as up, including the leader', () => {
-  const reports = [reportOf('n3', { sees: { n1: earlier, n2: earlier } })];
+  const reports = [reportOf('n3', { sees: { n1: olderVersion, n2: olderVersion } })];
   assert.deepEqual(outline(reports), ['attention', 1, 'The members run different versions']);
 });
 
 test('the doctor shows the real version of members that misreport it as 0.1.0', () => {
-  const sees = { n2: { version: '0.1.0', level: 5 }, n3: earlier };
+  const sees = { n2: { version: '0.1.0', level: 5 }, n3: olderVersion };
   const { members, findings } = diagnose([reportOf('n1', { sees }), reportOf('n2', { sees })]);
   assert.deepEqual(
     members.map(({ version }) => version),
@@ -229,20 +243,20 @@ test('the doctor shows feature levels if members with the same version differ in
 });
 
 test('the doctor shows membership changes until they complete', () => {
-  const added = { ...gone, isVoter: false, listed: listing(3, { name: '', ID: 0xabn }) };
+  const added = { ...unreachable, isVoter: false, listed: listing(3, { name: '', ID: 0xabn }) };
   const two = ['n1', 'n2'].map((node) => reportOf(node, { sees: { n3: added } }));
   assert.deepEqual(outline(two), ['attention', 0, 'ab was added, but has not started']);
-  assert.deepEqual(outline(three({ sees: { n3: { isVoter: false } } })), [
+  assert.deepEqual(outline(threeReports({ sees: { n3: { isVoter: false } } })), [
     'well',
     0,
     'n3 is a learner',
   ]);
   const leaving = { isVoter: false, isOutgoing: true, listed: listing(3, { pending: 'removal' }) };
-  const joint = three({
+  const joint = threeReports({
     sees: { n1: { isOutgoing: true }, n2: { isOutgoing: true }, n3: leaving },
   });
   assert.deepEqual(outline(joint), ['attention', 0, 'The removal of n3 is pending']);
-  assert.deepEqual(outline(three({}, { n2: { isDrained: true } })), [
+  assert.deepEqual(outline(threeReports({}, { n2: { isDrained: true } })), [
     'attention',
     1,
     'n2 serves no clients',
@@ -250,12 +264,12 @@ test('the doctor shows membership changes until they complete', () => {
 });
 
 test("the doctor lists members' warnings, but warnings caused by clients do not make the cluster unhealthy", () => {
-  assert.deepEqual(outline(three({ problems: [problem('certificate')] })), [
+  assert.deepEqual(outline(threeReports({ problems: [problem('certificate')] })), [
     'attention',
     1,
     'n1, n2 and n3: a certificate fault',
   ]);
-  assert.deepEqual(outline(three({}, { n2: { problems: [problem('slow-request')] } })), [
+  assert.deepEqual(outline(threeReports({}, { n2: { problems: [problem('slow-request')] } })), [
     'well',
     1,
     'n2: a slow-request fault',
@@ -263,7 +277,7 @@ test("the doctor lists members' warnings, but warnings caused by clients do not 
 });
 
 test('the doctor names the certificate that expires first', () => {
-  const reports = three({ certificateEnd: 2e9 }, { n2: { certificateEnd: 1.9e9 } });
+  const reports = threeReports({ certificateEnd: 2e9 }, { n2: { certificateEnd: 1.9e9 } });
   assert.deepEqual(diagnose(reports).facts, [
     'The state takes 1.0 kB, 0 % of the quota of 1.0 MB.',
     'The history has 49 revisions, and was never compacted.',

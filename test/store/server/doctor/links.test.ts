@@ -9,7 +9,7 @@ import type { Link, Report } from '../../../../src/store/api/doctor.ts';
 import { Backlogs, pollMs } from '../../../../src/store/server/doctor/backlogs.ts';
 import { diagnose } from '../../../../src/store/server/doctor/diagnose.ts';
 import { Problems } from '../../../../src/store/server/log/problems.ts';
-import { gone, three } from './reports.ts';
+import { threeReports, unreachable } from './reports.ts';
 
 const linkOf = (from: string, to: string, overrides: Partial<Link> = {}): Link => ({
   from,
@@ -79,11 +79,17 @@ test('a link that keeps up with its load causes no warning', () => {
 const headlines = (reports: readonly Report[]): string[] =>
   diagnose(reports).findings.map(({ severity, what }) => `${severity}: ${what}`);
 
-const logged = (peer: string) => ({ kind: 'link', peer, what: warning, cause: 'c', remedy: 'r' });
+const slowLinkProblem = (peer: string) => ({
+  kind: 'link',
+  peer,
+  what: warning,
+  cause: 'c',
+  remedy: 'r',
+});
 
 test('the doctor notes a briefly saturated link with its measurements', () => {
   const links = [linkOf('n1', 'n3', { fullMs: 1750, bytesPerSecond: 480_000 })];
-  const { verdict, findings } = diagnose(three({}, { n1: { links } }));
+  const { verdict, findings } = diagnose(threeReports({}, { n1: { links } }));
   assert.deepEqual(
     [verdict, ...findings.flatMap(({ what, cause }) => [what, cause])],
     [
@@ -95,27 +101,33 @@ test('the doctor notes a briefly saturated link with its measurements', () => {
 });
 
 test('the doctor merges all slow links from one member into one finding', () => {
-  assert.deepEqual(headlines(three({}, { n1: { problems: [logged('n2'), logged('n3')] } })), [
-    'attention: The links from n1 to n2 and n3 are too slow for the load',
-  ]);
+  assert.deepEqual(
+    headlines(
+      threeReports({}, { n1: { problems: [slowLinkProblem('n2'), slowLinkProblem('n3')] } }),
+    ),
+    ['attention: The links from n1 to n2 and n3 are too slow for the load'],
+  );
 });
 
 test('the doctor does not report the link to a dead member as slow', () => {
-  const reports = three({ sees: { n3: gone } }, { n1: { problems: [logged('n3')] } });
+  const reports = threeReports(
+    { sees: { n3: unreachable } },
+    { n1: { problems: [slowLinkProblem('n3')] } },
+  );
   assert.deepEqual(headlines(reports.slice(0, 2)), ['attention: n3 is unreachable']);
 });
 
 test('the doctor treats a delayed commit as an outage unless slow links explain it', () => {
   const verdictWith = (...slow: string[]): string => {
     const links = slow.map((to) => linkOf('n1', to, full));
-    return diagnose(three({}, { n1: { isStuck: true, links } })).verdict;
+    return diagnose(threeReports({}, { n1: { isStuck: true, links } })).verdict;
   };
   assert.deepEqual([verdictWith('n2', 'n3'), verdictWith('n3')], ['well', 'broken']);
 });
 
 test('the doctor shows every measured round-trip time between members', () => {
   const far = { roundTripMicros: 600_000 };
-  const reports = three(
+  const reports = threeReports(
     {},
     {
       n1: { links: [linkOf('n1', 'n2'), linkOf('n1', 'n3', far)] },

@@ -7,16 +7,16 @@ import {
   report,
 } from '../../../../src/store/api/doctor.ts';
 
-export interface Changes extends Partial<Report> {
+export interface ReportOverrides extends Partial<Report> {
   /** Overrides for the reporting member's view of its peers, keyed by name. */
   readonly sees?: { readonly [node: string]: Partial<KnownMember> };
 }
 
 /** An unreachable member. */
-export const gone: Partial<KnownMember> = { isConnected: false, isFollowing: false };
+export const unreachable: Partial<KnownMember> = { isConnected: false, isFollowing: false };
 
 /** A member of 0.2.0, which reports version 0.1.0. */
-export const earlier: Partial<KnownMember> = { version: '0.1.0', level: 2 };
+export const olderVersion: Partial<KnownMember> = { version: '0.1.0', level: 2 };
 
 export const listing = (number: number, more = {}): KnownMember['listed'] => ({
   ID: BigInt(number),
@@ -28,7 +28,11 @@ export const listing = (number: number, more = {}): KnownMember['listed'] => ({
 });
 
 /** Builds the report of one of the members n1, n2, …, where n1 is the leader by default. */
-export function reportOf(node: string, { sees = {}, ...changes }: Changes = {}, size = 3): Report {
+export function reportOf(
+  node: string,
+  { sees = {}, ...changes }: ReportOverrides = {},
+  size = 3,
+): Report {
   const { leader = 'n1' } = changes;
   const members = Array.from({ length: size }, (_, at) => {
     const other = `n${at + 1}`;
@@ -62,7 +66,7 @@ export function reportOf(node: string, { sees = {}, ...changes }: Changes = {}, 
 }
 
 /** The reports of three members. `all` overrides fields in every report, and `each` in individual ones. */
-export const three = (
-  all: Changes = {},
-  each: { readonly [node: string]: Changes } = {},
+export const threeReports = (
+  all: ReportOverrides = {},
+  each: { readonly [node: string]: ReportOverrides } = {},
 ): Report[] => ['n1', 'n2', 'n3'].map((node) => reportOf(node, { ...all, ...each[node] }));

@@ -23,7 +23,7 @@ const needsEtcdctl = {
 
 /** Fills a disk, and writes more than its member has reserved. */
 async function overfill(disk: SmallDisk, client: StoreClient<string>): Promise<void> {
-  disk.takeRest();
+  disk.fillFreeSpace();
   for (let count = 0; count < 12; count++)
     await client.put('large', randomBytes(750_000).toString('base64'));
 }
@@ -99,13 +99,13 @@ test(
   needsSmallDisk,
   async () => {
     const disk = await SmallDisk.mount(64);
-    const roomy = await SmallDisk.mount(1024);
+    const largeDisk = await SmallDisk.mount(1024);
     const ports = await freePorts(3);
     const peers = ports.map((port, at) => `n${at}=127.0.0.1:${port}`).join();
     const start = (name: string, { path }: SmallDisk) =>
       startStore({ name, peers, directory: `${path}/${name}`, timeoutMs: hangMs, log() {} });
-    await using first = await start('n0', roomy);
-    await using second = await start('n1', roomy);
+    await using first = await start('n0', largeDisk);
+    await using second = await start('n1', largeDisk);
     await second.ready;
     await using full = await start('n2', disk);
     await full.ready;

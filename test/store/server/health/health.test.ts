@@ -17,7 +17,7 @@ const nodes = (names: string) => [...names].map(asNodeId);
 
 /** Member a, the leader of b and c, with health inputs that a test can change. */
 function setUp(electionMs = 1000) {
-  const world = recordProblems();
+  const recorder = recordProblems();
   const membership = membershipOf(nodes('abc'));
   const indices = { lastIndex: 5, durableIndex: 5, commitIndex: 5, leaderCommit: 0 };
   const status = {
@@ -56,22 +56,22 @@ function setUp(electionMs = 1000) {
     isReachable: () => false,
     nameOf: (node: string) => node,
   };
-  const evidence = {
+  const inputs = {
     member,
     peers,
     flags: parseMemberFlags([], {}),
-    leadership: new Leadership({ ...world, peers }),
+    leadership: new Leadership({ ...recorder, peers }),
     files: { damaged: null as DamageStatus | null, unreadable: null as ReadError | null },
-    logDisk: new LogDiskMonitor(world.clock),
+    logDisk: new LogDiskMonitor(recorder.clock),
     stalls: { isStalled: false, poll() {}, hasNoticeFrom: () => false },
     quota: new Quota(member, 100, { isShort: false }),
     space: { volumes: [], intake: { shortfall: null } },
     reports: { successors: [] },
   };
-  const health = new Health({ ...world, ...evidence } as unknown as HealthOptions);
+  const health = new Health({ ...recorder, ...inputs } as unknown as HealthOptions);
   const failing = (): string =>
     health.readinessBlockers.map(({ failedCheck }) => failedCheck).join();
-  return { ...world, ...evidence, status, machine, guard, transfers, health, failing };
+  return { ...recorder, ...inputs, status, machine, guard, transfers, health, failing };
 }
 
 test('a member without a leader becomes unready at once, and warns only after a while', async () => {
@@ -117,16 +117,16 @@ test('frequent elections are reported until they stop, and rare ones are not', a
 
 test('a member is ready only after the joint configuration has ended and its address is recorded', async () => {
   const { clock, status, peers, health } = setUp();
-  const whole = status.membership;
+  const stable = status.membership;
   let isReady = false;
-  status.committedMembership = { ...whole, voters: nodes('bc'), learners: nodes('a') };
+  status.committedMembership = { ...stable, voters: nodes('bc'), learners: nodes('a') };
   void health.whenReady().then(() => {
     isReady = true;
   });
   await clock.advance(1000);
-  status.committedMembership = { ...whole, outgoing: nodes('bc') };
+  status.committedMembership = { ...stable, outgoing: nodes('bc') };
   await clock.advance(1000);
-  status.committedMembership = whole;
+  status.committedMembership = stable;
   peers.isRenewalDue = true;
   await clock.advance(1000);
   assert.equal(isReady, false);
@@ -219,8 +219,8 @@ test('a corrupt member, a learner and a stalled member are reported as not healt
     const members = [{ node: 'a', name: 'a', peerURLs: [], clientURLs: [], isLearner }];
     machine.roster = new Roster({ members, removed: [], corrupt });
   };
-  const ask = async (target: string): Promise<readonly [status: number, body: string]> => {
-    let answer: readonly [number, string] = [0, ''];
+  const get = async (target: string): Promise<readonly [status: number, body: string]> => {
+    let response: readonly [number, string] = [0, ''];
     await serveHttp({ member, health } as unknown as HttpOptions, {
       verb: 'GET',
       target,
@@ -231,36 +231,36 @@ test('a corrupt member, a learner and a stalled member are reported as not healt
       lineEnd: '\n',
       header: () => undefined,
       begin: (status) => {
-        answer = [status, ''];
+        response = [status, ''];
       },
       write: (text) => {
-        answer = [answer[0], answer[1] + text];
+        response = [response[0], response[1] + text];
       },
       abort() {},
       end() {},
     });
-    return answer;
+    return response;
   };
   roster(['b']);
-  assert.deepEqual(await ask('/health'), [200, '{"health":"true","reason":""}']);
-  assert.deepEqual(await ask('/readyz'), [200, 'ok\n']);
+  assert.deepEqual(await get('/health'), [200, '{"health":"true","reason":""}']);
+  assert.deepEqual(await get('/readyz'), [200, 'ok\n']);
   roster(['a', 'b']);
-  assert.deepEqual(await ask('/health'), [503, '{"health":"false","reason":"ALARM CORRUPT"}']);
+  assert.deepEqual(await get('/health'), [503, '{"health":"false","reason":"ALARM CORRUPT"}']);
   assert.equal(member.outage, 'corrupt');
-  const [status, body] = await ask('/readyz');
+  const [status, body] = await get('/readyz');
   assert.equal(status, 503);
   assert.match(body, /^\[-\]data_corruption failed$/m);
-  assert.equal((await ask('/readyz/data_corruption'))[0], 503);
+  assert.equal((await get('/readyz/data_corruption'))[0], 503);
   const others = ['/readyz?exclude=data_corruption', '/readyz/linearizable_read'];
-  for (const target of others) assert.deepEqual(await ask(target), [200, 'ok\n']);
-  assert.equal((await ask('/readyz/other'))[0], 404);
-  assert.deepEqual(await ask('/livez'), [200, 'ok\n']);
+  for (const target of others) assert.deepEqual(await get(target), [200, 'ok\n']);
+  assert.equal((await get('/readyz/other'))[0], 404);
+  assert.deepEqual(await get('/livez'), [200, 'ok\n']);
   roster([], true);
   await health.whenReady();
-  assert.equal((await ask('/readyz/non_learner'))[0], 503);
+  assert.equal((await get('/readyz/non_learner'))[0], 503);
   roster([]);
   stalls.isStalled = true;
   member.query = () => assert.fail('a health check must not wait for a read on a stalled member');
   for (const target of ['/readyz', '/health'])
-    assert.match((await ask(target))[1], /out of service/);
+    assert.match((await get(target))[1], /out of service/);
 });

@@ -19,7 +19,7 @@ import { leaseGrantRequest, leaseRequest } from '../../../../src/store/api/lease
 import { healthCheckResponse } from '../../../../src/store/api/maintenance.ts';
 import { watchCreateRequest, watchRequest } from '../../../../src/store/api/watch.ts';
 import { MemberState } from '../../../../src/store/server/state/member-state.ts';
-import { FarCluster, type FarOptions, memberAt } from '../far-cluster.ts';
+import { memberAt, WanCluster, type WanOptions } from '../far-cluster.ts';
 
 const empty = new Uint8Array(0);
 const read = rangeRequest.encode({ key: 'key' });
@@ -28,22 +28,27 @@ const watch = watchRequest.encode({ createRequest: watchCreateRequest.create({ k
 const rejected = /etcdserver: (no leader|unhealthy cluster)$/;
 const lockPath = '/v3lockpb.Lock/Lock';
 
-async function startCluster(options: Partial<FarOptions> = {}): Promise<FarCluster> {
+async function startCluster(options: Partial<WanOptions> = {}): Promise<WanCluster> {
   const thresholds = {
     reserveBytes: 40_000,
     leastFileBytes: 1000,
     memtableBytes: 20_000,
     segmentBytes: 20_000,
   };
-  const cluster = await FarCluster.found({ size: 3, linkOf: () => ({}), thresholds, ...options });
-  await cluster.pass(1000);
+  const cluster = await WanCluster.bootstrap({
+    size: 3,
+    linkOf: () => ({}),
+    thresholds,
+    ...options,
+  });
+  await cluster.advance(1000);
   return cluster;
 }
 
-const call = (cluster: FarCluster, ...what: Parameters<FarCluster['begin']>): Promise<Buffer> =>
+const call = (cluster: WanCluster, ...what: Parameters<WanCluster['begin']>): Promise<Buffer> =>
   cluster.within(2000, cluster.begin(...what), what[1]);
 
-function keepWriting(cluster: FarCluster, machine: Machine, bytes = 5000): () => void {
+function keepWriting(cluster: WanCluster, machine: Machine, bytes = 5000): () => void {
   const rng = new Rng(1);
   return cluster.world.clock.every(100, () => {
     const request = putRequest.encode({ key: 'key', value: rng.bytes(bytes).toString('latin1') });
@@ -67,7 +72,7 @@ function open({ process }: Machine, path: string, request: Uint8Array) {
   return result;
 }
 
-const outagesOf = ({ world }: FarCluster): number =>
+const outagesOf = ({ world }: WanCluster): number =>
   world.reached.get('a member is out of service') ?? 0;
 
 /** Makes the member's state machine await `delay` before each batch of commands. */
@@ -99,7 +104,7 @@ const faults = {
     hosts.partition([address]);
     return () => hosts.partition([]);
   },
-} satisfies Record<string, (machine: Machine, cluster: FarCluster, t: TestContext) => () => void>;
+} satisfies Record<string, (machine: Machine, cluster: WanCluster, t: TestContext) => () => void>;
 
 for (const [fault, begin] of Object.entries(faults)) {
   for (const role of ['leader', 'follower']) {
@@ -118,13 +123,13 @@ for (const [fault, begin] of Object.entries(faults)) {
       ] as const;
       const calls = requests.map(([path, request]) => open(victim, path, request));
       const health = open(victim, '/grpc.health.v1.Health/Watch', empty);
-      await cluster.pass(100);
+      await cluster.advance(100);
 
       const end = begin(victim, cluster, t);
       keepWriting(cluster, other);
-      await cluster.pass(2500);
+      await cluster.advance(2500);
       calls.push(open(victim, '/etcdserverpb.KV/Range', read));
-      await cluster.pass(3500);
+      await cluster.advance(3500);
 
       for (const { path, error } of calls) assert.match(error, /^14: .* out of service/, path);
       const put = ['KV/Put', putRequest.encode({ key: 'rejected' })] as const;
@@ -149,7 +154,7 @@ for (const fault of ['a full disk', 'a frozen disk', 'a hung state machine'] as 
     const cluster = await startCluster();
     keepWriting(cluster, cluster.byRole[1]);
     for (const machine of cluster.machines) faults[fault](machine, cluster, t);
-    await cluster.pass(10_000);
+    await cluster.advance(10_000);
     assert.equal(outagesOf(cluster), 0);
   });
 }
@@ -157,7 +162,7 @@ for (const fault of ['a full disk', 'a frozen disk', 'a hung state machine'] as 
 test('a member stays in service if the others are stopped', async () => {
   const cluster = await startCluster();
   for (const machine of cluster.machines.slice(1)) machine.kill(false);
-  await cluster.pass(20_000);
+  await cluster.advance(20_000);
   assert.equal(outagesOf(cluster), 0);
 });
 
@@ -166,7 +171,7 @@ test('a follower that applies entries slowly stays in service', async (t) => {
   const [leader, follower] = cluster.byRole;
   delayCommands(t, follower, () => cluster.world.sleep(1500));
   keepWriting(cluster, leader, 10);
-  await cluster.pass(30_000);
+  await cluster.advance(30_000);
   assert.ok(memberAt(follower).revision < memberAt(leader).revision - 10);
   assert.equal(outagesOf(cluster), 0);
 });
@@ -176,7 +181,7 @@ test('a follower with a very slow disk does not flap in and out of service', asy
   const [leader, follower] = cluster.byRole;
   const speedUp = follower.volume.slowDown(2500);
   keepWriting(cluster, leader, 10);
-  await cluster.pass(60_000);
+  await cluster.advance(60_000);
   assert.equal(outagesOf(cluster), 2);
   speedUp();
   await cluster.until('returning to service', () => memberAt(follower).outage === null, 20_000);
@@ -186,7 +191,7 @@ test('an overloaded follower that sheds all requests is not treated as stalled',
   const cluster = await startCluster();
   const { replica } = memberAt(cluster.byRole[1]);
   t.mock.getter(replica, 'openRequests', () => Number.POSITIVE_INFINITY);
-  await cluster.pass(10_000);
+  await cluster.advance(10_000);
   assert.equal(outagesOf(cluster), 0);
 });
 
@@ -195,7 +200,7 @@ test('a follower that restarts on a full disk answers Status', async () => {
   const [leader, follower] = cluster.byRole;
   follower.volume.fill(false);
   keepWriting(cluster, leader);
-  await cluster.pass(3000);
+  await cluster.advance(3000);
   follower.kill(false);
   follower.start();
   await cluster.until('opening the client port', () => Boolean(follower.process?.frontend), 10_000);
@@ -214,7 +219,7 @@ test('a partitioned member rejects waiting and new logins', async () => {
 });
 
 test('a follower is out of service during a long snapshot transfer', async () => {
-  const linkOf: FarOptions['linkOf'] = (...ends) =>
+  const linkOf: WanOptions['linkOf'] = (...ends) =>
     ends.join().includes('n3') ? { bitsPerSecond: 1e6 } : {};
   const cluster = await startCluster({
     linkOf,
@@ -223,11 +228,11 @@ test('a follower is out of service during a long snapshot transfer', async () =>
   const [first, , far] = cluster.machines as [Machine, Machine, Machine];
   cluster.hosts.partition([far.address]);
   const stop = keepWriting(cluster, first, 10_000);
-  await cluster.pass(20_000);
+  await cluster.advance(20_000);
   stop();
   cluster.hosts.partition([]);
   await cluster.until('reconnecting to the leader', () => memberAt(far).replica.leader !== null);
-  await cluster.pass(5000);
+  await cluster.advance(5000);
   await assert.rejects(call(cluster, far, 'KV/Range', read), rejected);
   await cluster.until('returning to service', () => memberAt(far).outage === null);
   assert.deepEqual([far.process?.counts.snapshots, outagesOf(cluster)], [1, 1]);
@@ -264,14 +269,14 @@ test('a Lock call interrupted by an outage keeps its key, so that its client can
     await call(cluster, leader, 'Lease/LeaseGrant', leaseGrantRequest.encode({ ID, TTL: 60 }));
   await call(cluster, leader, lockPath, lockWith(1n));
   const waiter = open(follower, lockPath, lockWith(2n));
-  await cluster.pass(100);
+  await cluster.advance(100);
   cluster.hosts.partition([follower.address]);
   await cluster.until('aborting the Lock call', () => waiter.error !== '');
   await call(cluster, leader, 'Lease/LeaseRevoke', leaseRequest.encode({ ID: 1n }));
   await call(cluster, leader, lockPath, lockWith(2n));
 
   cluster.hosts.partition([]);
-  await cluster.pass(10_000);
+  await cluster.advance(10_000);
 
   const request = rangeRequest.encode({ key: 'lock/2' });
   assert.equal((await cluster.call(1000, leader, 'KV/Range', request, rangeResponse)).count, 1);
@@ -285,7 +290,7 @@ test('a follower with a full disk revokes the lease that it granted for a waitin
   open(follower, lockPath, lock);
   const leaseCount = (): number => [...memberAt(leader).machine.leases.all()].length;
   await cluster.until('granting the lease', () => leaseCount() === 2);
-  await cluster.pass(100);
+  await cluster.advance(100);
   follower.volume.fill(true);
   keepWriting(cluster, leader);
   await cluster.until('revoking the lease', () => leaseCount() === 1, 6000);

@@ -21,7 +21,7 @@ import {
 } from '../../../../src/store/api/watch.ts';
 import { JsonSplitter } from '../../../../src/store/server/http/json-splitter.ts';
 import { Members, post } from '../members.ts';
-import { base64, Wire } from './wire.ts';
+import { base64, RawHttpClient } from './wire.ts';
 
 test('the JSON gateway serves every method, and streams watch events', async () => {
   const { ports } = await Members.start(1);
@@ -90,8 +90,11 @@ test('the JSON gateway serves every method, and streams watch events', async () 
   assert.equal((await post('kv/range', `{"key":"${key}"}{"ignored`)).status, 200);
   assert.equal((await post('nothing', {})).status, 404);
   // Browsers send a CORS preflight before a cross-origin request.
-  const asked = await fetch(`${origin}/v3beta/kv/range`, { method: 'OPTIONS' });
-  assert.deepEqual([asked.status, asked.headers.get('access-control-allow-origin')], [200, '*']);
+  const preflight = await fetch(`${origin}/v3beta/kv/range`, { method: 'OPTIONS' });
+  assert.deepEqual(
+    [preflight.status, preflight.headers.get('access-control-allow-origin')],
+    [200, '*'],
+  );
   assert.equal((await fetch(`${origin}/v3/kv/range`)).status, 501);
   const { etcdserver } = JSON.parse(await (await fetch(`${origin}/version`)).text());
   assert.match(etcdserver, /^3\.6\.\d+$/);
@@ -121,12 +124,12 @@ test("a watch from before the first revision is rejected with etcd's error messa
 
 test('a gateway watch stream outlives its watches, and ends cleanly when its member stops', async () => {
   const members = await Members.start(1);
-  const wire = new Wire(members.ports[0] ?? 0);
+  const client = new RawHttpClient(members.ports[0] ?? 0);
   const id = '"watch_id":9223372036854775807';
   const body = `{"create_request":{"key":"YQ==",${id}}}{"cancel_request":{${id}}}`;
-  await wire.ask({ target: '/v3/watch', body });
-  assert.match(await wire.chunk(), /"watch_id":"9223372036854775807","created":true/);
-  assert.match(await wire.chunk(), /"watch_id":"9223372036854775807","canceled":true/);
+  await client.request({ target: '/v3/watch', body });
+  assert.match(await client.chunk(), /"watch_id":"9223372036854775807","created":true/);
+  assert.match(await client.chunk(), /"watch_id":"9223372036854775807","canceled":true/);
   const response = await fetch(`http://127.0.0.1:${members.ports[0]}/v3/watch`, {
     method: 'POST',
     body: JSON.stringify({ create_request: { key: base64('a') } }),
@@ -135,7 +138,7 @@ test('a gateway watch stream outlives its watches, and ends cleanly when its mem
   const [created, end] = (await response.text()).split('\n');
   assert.match(created ?? '', /"created":true/);
   assert.equal(end, '{"error":{"code":14,"message":"this member no longer serves clients"}}');
-  assert.equal(await wire.chunk(), `${end}\n`);
+  assert.equal(await client.chunk(), `${end}\n`);
 });
 
 test('the gateway preserves 64-bit integers, whether sent as JSON strings or numbers', () => {

@@ -11,19 +11,19 @@ import { hangMs } from '../../../support/process.ts';
 import { needsEtcd, startEtcd } from '../../client/stores.ts';
 import { Members } from '../members.ts';
 import { RandomJson } from './random-json.ts';
-import { base64, frame, handshake, type Request, Wire } from './wire.ts';
+import { base64, frame, handshake, RawHttpClient, type Request } from './wire.ts';
 
-interface Probe extends Request {
+interface TestRequest extends Request {
   /** The client disconnects after the message that contains this. */
   readonly until?: RegExp;
   /** The data to send over a WebSocket. */
   readonly messages?: readonly string[];
   /** Whether the body is server-specific, so that only the status and headers are compared. */
-  readonly isOwnText?: boolean;
+  readonly ignoresBody?: boolean;
 }
 
 /** The known differences: requests, and the statuses of etcd and the store. */
-const differences: readonly (readonly [Probe, etcd: number, store: number])[] = [
+const differences: readonly (readonly [TestRequest, etcd: number, store: number])[] = [
   [{ target: '/' }, 404, 200],
   [{ target: '/v3' }, 307, 404],
   [{ target: '/v3/maintenance/downgrade', body: '{"version":"3.5"}' }, 200, 400],
@@ -44,54 +44,54 @@ const differences: readonly (readonly [Probe, etcd: number, store: number])[] = 
 ];
 
 /** Response fields whose values differ between servers by nature. Only their types are compared. */
-const ownFields =
+const serverSpecificFields =
   /^(cluster_id|member_id|raft_term|leader|raft\w*Index|raftTerm|dbSize\w*|hash|token|(peer|client)URLs|etcd\w+|storage\w*)$/;
 
 const comparedHeaders = /^(access-control-|www-authenticate|location|upgrade|sec-websocket-)/;
 
 /** The part of a message that must be equal on both servers. */
-function meaningOf(target: string, text: string): unknown {
+function normalize(target: string, text: string): unknown {
   if (!text.startsWith('{')) return text;
-  const isOwn = (name: string): boolean =>
-    ownFields.test(name) ||
+  const isServerSpecific = (name: string): boolean =>
+    serverSpecificFields.test(name) ||
     (/member|status/.test(target) && /^(ID|name|version)$/.test(name)) ||
     (/timetolive/.test(target) && name === 'TTL');
   return JSON.parse(text, function (this: { code?: number }, name, value: unknown) {
     // etcd's messages for invalid JSON come from Go's parsers.
-    const isOfParser =
+    const isParserMessage =
       name === 'message' && this.code === 3 && !/^(etcd|invalid g)/.test(`${value}`);
-    if (isOwn(name) || isOfParser) return typeof value;
+    if (isServerSpecific(name) || isParserMessage) return typeof value;
     const isSet = Array.isArray(value) && /^(leases|keys)$/.test(name);
     return isSet ? value.map((item) => JSON.stringify(item)).sort() : value;
   });
 }
 
-async function answerOf(port: number, probe: Probe) {
-  const { target, until, messages, verb } = probe;
-  const wire = new Wire(port);
-  const { socket } = wire;
+async function responseOf(port: number, request: TestRequest) {
+  const { target, until, messages, verb } = request;
+  const client = new RawHttpClient(port);
+  const { socket } = client;
   socket.setTimeout(hangMs, () =>
-    socket.destroy(new Error(`timed out waiting for the response to ${JSON.stringify(probe)}`)),
+    socket.destroy(new Error(`timed out waiting for the response to ${JSON.stringify(request)}`)),
   );
-  const head = await wire.ask(
-    messages ? { ...probe, headers: { ...handshake, ...probe.headers } } : probe,
+  const head = await client.request(
+    messages ? { ...request, headers: { ...handshake, ...request.headers } } : request,
   );
   const texts: string[] = [];
   const isDone = (): boolean => until?.test(texts.at(-1) ?? '') ?? false;
   if (head.status === 101) {
-    for (const message of messages ?? []) wire.socket.write(frame(1, message));
+    for (const message of messages ?? []) client.socket.write(frame(1, message));
     while (!isDone()) {
-      const { first, text } = await wire.frame();
+      const { first, text } = await client.frame();
       assert.equal(first, 0x81, `expected a final text frame, got ${text} after ${texts}`);
       texts.push(text);
     }
   } else if (verb !== 'HEAD') {
-    for await (const chunk of wire.body(head)) {
+    for await (const chunk of client.body(head)) {
       if (chunk.trim() !== '') texts.push(chunk);
       if (isDone()) break;
     }
   }
-  wire.socket.destroy();
+  client.socket.destroy();
   const isGateway = target.startsWith('/v3/') && head.status === 200 && texts.length > 0;
   const headers = Object.entries(head.headers).filter(
     ([name]) => comparedHeaders.test(name) || (isGateway && name.endsWith('content-type')),
@@ -100,47 +100,56 @@ async function answerOf(port: number, probe: Probe) {
 }
 
 /** The store and etcd, with the same flags. */
-class Pair {
+class ServerPair {
   readonly #ports: readonly number[];
   /** The responses that differ. */
-  readonly faults: unknown[] = [];
+  readonly mismatches: unknown[] = [];
 
   private constructor(ports: readonly number[]) {
     this.#ports = ports;
   }
 
-  static async start(...more: readonly string[]): Promise<Pair> {
+  static async start(...more: readonly string[]): Promise<ServerPair> {
     const flags = ['--unsafe-no-fsync', ...more];
     const [url, { ports }] = await Promise.all([startEtcd({ flags }), Members.start(1, flags)]);
-    return new Pair([Number(new URL(url).port), ...ports]);
+    return new ServerPair([Number(new URL(url).port), ...ports]);
   }
 
-  /** Sends a request to both servers. `probeOf` is called with 0 for etcd, and 1 for the store. */
-  ask(probeOf: (at: number) => Probe) {
-    return Promise.all(this.#ports.map((port, at) => answerOf(port, probeOf(at))));
+  /** Sends a request to both servers. `requestFor` is called with 0 for etcd, and 1 for the store. */
+  send(requestFor: (at: number) => TestRequest) {
+    return Promise.all(this.#ports.map((port, at) => responseOf(port, requestFor(at))));
   }
 
   /** Sends a request to etcd and the store, records any difference, and returns both response bodies. */
-  async compare(probe: Probe | ((at: number) => Probe)): Promise<string[]> {
-    const probeOf = typeof probe === 'function' ? probe : () => probe;
-    const { target, isOwnText, body } = probeOf(0);
-    const answers = await this.ask(probeOf);
-    const [etcd, store] = answers.map(({ texts, ...head }) =>
-      isOwnText ? head : { ...head, messages: texts.map((text) => meaningOf(target, text)) },
+  async compare(request: TestRequest | ((at: number) => TestRequest)): Promise<string[]> {
+    const requestFor = typeof request === 'function' ? request : () => request;
+    const { target, ignoresBody, body } = requestFor(0);
+    const responses = await this.send(requestFor);
+    const [etcd, store] = responses.map(({ texts, ...head }) =>
+      ignoresBody ? head : { ...head, messages: texts.map((text) => normalize(target, text)) },
     );
     if (!isDeepStrictEqual(etcd, store)) {
-      this.faults.push({ ...probeOf(0), body: body?.slice(0, 2000), etcd, store });
+      this.mismatches.push({ ...requestFor(0), body: body?.slice(0, 2000), etcd, store });
     }
-    return answers.map(({ texts }) => texts.join(''));
+    return responses.map(({ texts }) => texts.join(''));
   }
 
   check(): void {
-    const lines = this.faults.slice(0, 10).map((fault) => JSON.stringify(fault).slice(0, 5000));
-    assert.ok(lines.length === 0, `${this.faults.length} responses differ:\n${lines.join('\n')}`);
+    const lines = this.mismatches
+      .slice(0, 10)
+      .map((mismatch) => JSON.stringify(mismatch).slice(0, 5000));
+    assert.ok(
+      lines.length === 0,
+      `${this.mismatches.length} responses differ:\n${lines.join('\n')}`,
+    );
   }
 }
 
-const call = (path: string, body: object | string = {}, more: Partial<Probe> = {}): Probe => ({
+const call = (
+  path: string,
+  body: object | string = {},
+  more: Partial<TestRequest> = {},
+): TestRequest => ({
   target: `/v3/${path}`,
   body: typeof body === 'string' ? body : JSON.stringify(body),
   ...more,
@@ -150,21 +159,21 @@ const key = base64('key');
 const create = (more: object = {}): string => JSON.stringify({ create_request: { key, ...more } });
 
 test('HTTP health checks, paths and headers match etcd', needsEtcd, async () => {
-  const pair = await Pair.start();
+  const pair = await ServerPair.start();
   for (const target of ['/health', '/version', '/livez', '/readyz', '/metrics', '/other']) {
     for (const verb of ['GET', 'OPTIONS', 'POST', 'DELETE']) {
-      const probe = { target, verb, isOwnText: target === '/metrics' };
-      await pair.compare(probe);
-      await pair.compare({ ...probe, version: '1.0' });
+      const request = { target, verb, ignoresBody: target === '/metrics' };
+      await pair.compare(request);
+      await pair.compare({ ...request, version: '1.0' });
     }
   }
   const timeouts = ['0S', '1n', '-1S', '100000000000m', '5', 'S', '1.5S', '1d'];
-  for (const probe of [
+  for (const request of [
     { target: '/metrics', verb: 'HEAD' },
     { target: '/', verb: 'OPTIONS', version: '1.0' } as const,
     ...['/livez?verbose', '/readyz/non_learner?verbose', '/readyz/other', '/health/', '//health?a']
       .concat(['/health?serializable=true&exclude=NOSPACE', '/v3/watch', '/v3/', '/v2/keys'])
-      .map((target) => ({ target, isOwnText: target.startsWith('//') })),
+      .map((target) => ({ target, ignoresBody: target.startsWith('//') })),
     ...['/v3beta', '/v3alpha', '//v3', '/v3/', 'http://localhost/v3', '/v%33'].map((prefix) =>
       call('', { key }, { target: `${prefix}/kv/range?other=1` }),
     ),
@@ -181,14 +190,18 @@ test('HTTP health checks, paths and headers match etcd', needsEtcd, async () => 
     call('kv/range', { key }, { version: '1.0' }),
     call('kv/range/', { key }),
     call('election/observe', 'no JSON'),
-    call('election/observe', { name: key }, { headers: { 'Grpc-Timeout': '1m' }, isOwnText: true }),
+    call(
+      'election/observe',
+      { name: key },
+      { headers: { 'Grpc-Timeout': '1m' }, ignoresBody: true },
+    ),
     { target: '/version', messages: [] },
   ]) {
-    await pair.compare(probe);
+    await pair.compare(request);
   }
-  for (const [probe, ...statuses] of differences) {
-    const found = (await pair.ask(() => probe)).map(({ status }) => status);
-    assert.deepEqual(found, statuses, JSON.stringify(probe));
+  for (const [request, ...statuses] of differences) {
+    const found = (await pair.send(() => request)).map(({ status }) => status);
+    assert.deepEqual(found, statuses, JSON.stringify(request));
   }
   pair.check();
 });
@@ -197,14 +210,14 @@ test(
   'every gateway method responds like etcd, with and without authentication',
   needsEtcd,
   async () => {
-    const pair = await Pair.start('--max-request-bytes', '300000');
+    const pair = await ServerPair.start('--max-request-bytes', '300000');
     const lease = '9223372036854775807';
     const name = base64('name');
     const leader = { name, key: base64('name/7fffffffffffffff'), rev: 4, lease };
     const value = (length: number): string => base64('v'.repeat(length));
     const renewals = [`{"ID":${lease}}`, '{"ID":"-9223372036854775808"}'];
     const perm = { permType: 'READWRITE', key, range_end: base64('kez') };
-    for (const probe of [
+    for (const request of [
       call('lease/grant', { ID: lease, TTL: 100_000 }),
       call('lease/keepalive', renewals.join('\n')),
       call('lease/keepalive', ''),
@@ -235,7 +248,7 @@ test(
       ...['status', 'alarm', 'hash', 'hashkv', 'defragment'].map((path) =>
         call(`maintenance/${path}`),
       ),
-      call('maintenance/snapshot', {}, { until: /blob/, isOwnText: true }),
+      call('maintenance/snapshot', {}, { until: /blob/, ignoresBody: true }),
       call('cluster/member/list'),
       ...['remove', 'promote'].map((path) =>
         call(`cluster/member/${path}`, '{"ID":18446744073709551615}'),
@@ -267,7 +280,7 @@ test(
       call('maintenance/snapshot'),
       call('auth/authenticate', { name: 'root', password: 'secret' }),
     ]) {
-      await pair.compare(probe);
+      await pair.compare(request);
     }
     const logins = await pair.compare(
       call('auth/authenticate', { name: 'root', password: 'other' }),
@@ -292,7 +305,7 @@ test(
 );
 
 test('--cors, --host-whitelist and a disabled gateway behave as in etcd', needsEtcd, async () => {
-  const pair = await Pair.start(
+  const pair = await ServerPair.start(
     ...['--cors', 'http://a.test:81,https://b.test:82', '--host-whitelist', 'localhost,::1'],
     '--enable-grpc-gateway=false',
   );
@@ -312,7 +325,7 @@ test('--cors, --host-whitelist and a disabled gateway behave as in etcd', needsE
 });
 
 test('random gateway requests get the same responses as from etcd', needsEtcd, async () => {
-  const pair = await Pair.start();
+  const pair = await ServerPair.start();
   const paths = [
     ...['kv/put', 'kv/put', 'kv/put', 'kv/range', 'kv/range', 'kv/txn', 'kv/txn', 'kv/deleterange'],
     ...[
@@ -327,22 +340,23 @@ test('random gateway requests get the same responses as from etcd', needsEtcd, a
   await pair.compare(call('kv/compaction', { revision: 1 }));
   let revision = 1;
   for (let seed = 1; seed <= Number(process.env['GATEWAY_SEEDS'] ?? 5); seed++) {
-    const drawn = new RandomJson(seed);
+    const generator = new RandomJson(seed);
     for (let count = 0; count < 200; count++) {
-      drawn.revision = revision;
-      const path = drawn.pick(paths);
-      let probe = call(path, drawn.message((routes[path] as Route).request));
+      generator.revision = revision;
+      const path = generator.pick(paths);
+      let request = call(path, generator.message((routes[path] as Route).request));
       // Skip grants without an ID, for which the servers choose different IDs. Send only valid JSON on streams, because
       // etcd does not respond to invalid JSON there.
-      if (path === 'lease/grant' && !/"ID":"?-?[1-9]/.test(probe.body ?? '')) continue;
-      if (path === 'lease/keepalive') probe = call(path, `{"ID":${drawn.integer()}}`.repeat(2));
+      if (path === 'lease/grant' && !/"ID":"?-?[1-9]/.test(request.body ?? '')) continue;
+      if (path === 'lease/keepalive')
+        request = call(path, `{"ID":${generator.integer()}}`.repeat(2));
       if (path === 'watch') {
-        const id = `"watch_id":${drawn.integer()}`;
+        const id = `"watch_id":${generator.integer()}`;
         const body = `{"createRequest":{"key":"YQ",${id}}}{"cancel_request":{${id}}}`;
-        probe = call(path, body, { until: /canceled/ });
+        request = call(path, body, { until: /canceled/ });
       }
-      const [answer = ''] = await pair.compare(probe);
-      revision = Number(/"revision":"(\d+)"/.exec(answer)?.[1] ?? revision);
+      const [response = ''] = await pair.compare(request);
+      revision = Number(/"revision":"(\d+)"/.exec(response)?.[1] ?? revision);
     }
     // Fail at the first differing response, because the two servers' states may have diverged after it.
     pair.check();

@@ -20,7 +20,7 @@ function open(port: number | undefined): Promise<Page> {
   return browser.open(`http://127.0.0.1:${port}/`, { width: 390, height: 800, scheme: 'dark' });
 }
 
-const shows = (page: Page, selector: string, pattern: RegExp): Promise<void> =>
+const untilShown = (page: Page, selector: string, pattern: RegExp): Promise<void> =>
   page.until(`${pattern}.test(${text(selector)})`);
 
 async function put(
@@ -57,25 +57,25 @@ test(
     const lists = (): number =>
       page.requests.filter((url) => /browse\/list|kv\/range/.test(url)).length;
 
-    await shows(page, '#space', /many\/\s+262 kB\s+250/);
-    await shows(page, '#keys', /b\\x00\\xff\s+\\x00\\x01\\xff\s+3 B/);
+    await untilShown(page, '#space', /many\/\s+262 kB\s+250/);
+    await untilShown(page, '#keys', /b\\x00\\xff\s+\\x00\\x01\\xff\s+3 B/);
     assert.ok((await page.evaluate<string>(text('#keys'))).includes(markup));
     await page.click('#keys a[href*=many]');
-    await shows(page, '#keys', /1000[\s\S]*1099/);
+    await untilShown(page, '#keys', /1000[\s\S]*1099/);
     await page.click('a[rel=next]');
-    await shows(page, '#keys', /1100[\s\S]*1199/);
+    await untilShown(page, '#keys', /1100[\s\S]*1199/);
     await page.click('a[rel=next]');
-    await shows(page, '#keys', /1200[\s\S]*1249/);
+    await untilShown(page, '#keys', /1200[\s\S]*1249/);
     assert.equal(await page.evaluate(`document.querySelector('a[rel=next]')`), null);
     await page.click('a[rel=previous]');
-    await shows(page, '#keys', /1100[\s\S]*1199/);
+    await untilShown(page, '#keys', /1100[\s\S]*1199/);
     assert.equal(lists(), 5);
 
     await page.evaluate(`prefix.value = 'a/gr\\\\xc3'`);
     await page.click('#search button');
-    await shows(page, '#keys', /größe/);
+    await untilShown(page, '#keys', /größe/);
     await page.click('#keys a');
-    await shows(page, '#versions', /<img src=x onerror=alert\(1\)>[\s\S]*first/);
+    await untilShown(page, '#versions', /<img src=x onerror=alert\(1\)>[\s\S]*first/);
 
     // A folder's keys arrive only after the user has navigated away.
     await page.evaluate(`{
@@ -91,11 +91,11 @@ test(
   }`);
     await page.until('globalThis.release');
     await page.evaluate(`location.hash = ''`);
-    await shows(page, '#keys', /250 keys/);
+    await untilShown(page, '#keys', /250 keys/);
     await page.evaluate('release()');
     assert.match(await page.evaluate(text('#keys')), /250 keys/);
     assert.equal(await page.overflow(), 0);
-    await shows(page, '#leases', /abc\s+\d+ s of 9999/);
+    await untilShown(page, '#leases', /abc\s+\d+ s of 9999/);
 
     const hasLatency = `/Write latency\\s+median [\\d.]+ m?s/.test(${text('#plots')})`;
     while (!(await page.evaluate(hasLatency))) await put(port, ['c'], '');
@@ -123,19 +123,19 @@ test(
     await post(port, 'auth/user/grant', { user: 'ann', role: 'own' });
     await post(port, 'auth/enable', {});
     const page = await open(port);
-    await shows(page, '#verdict', /No verdict\s+Log in/);
-    await shows(page, '#refusal', /Log in/);
-    await shows(page, '#space-refusal', /Log in/);
+    await untilShown(page, '#verdict', /No verdict\s+Log in/);
+    await untilShown(page, '#refusal', /Log in/);
+    await untilShown(page, '#space-refusal', /Log in/);
 
     await page.evaluate(`user.value = 'ann'; password.value = 'word'`);
     await page.click('#login button');
 
-    await shows(page, '#members', /n0 \(this one\)\s+up\s+leader/);
-    await shows(page, '#keys', /app\/\s+2 keys/);
-    await shows(page, '#space', /all keys\s+100 B[\s\S]*app\/ann\//);
+    await untilShown(page, '#members', /n0 \(this one\)\s+up\s+leader/);
+    await untilShown(page, '#keys', /app\/\s+2 keys/);
+    await untilShown(page, '#space', /all keys\s+100 B[\s\S]*app\/ann\//);
     assert.doesNotMatch(await page.evaluate(text('body')), /secret|Log in/);
     await page.evaluate(`location.hash = '#key=secret'`);
-    await shows(page, '#refusal', /permission denied/);
+    await untilShown(page, '#refusal', /permission denied/);
     assert.deepEqual(
       page.errors.filter((error) => !/status of 40[03]/.test(error)),
       [],
@@ -151,31 +151,35 @@ test(
     const members = await Members.start(3);
     await put(members.ports[0], ['kept'], 'v');
     const page = await open(members.ports[0]);
-    await shows(
+    await untilShown(
       page,
       '#members',
       /(\sup\s+(leader|follower)\s+0 entries\s+\d+\.\d+\.\d+[\s\S]*){3}/,
     );
-    await shows(page, '#round-trips', /to n2\s+n0\s+–\s+\d[\s\S]*n2\s+\d.*–$/);
+    await untilShown(page, '#round-trips', /to n2\s+n0\s+–\s+\d[\s\S]*n2\s+\d.*–$/);
 
     await members.kill(2);
-    await shows(page, '#members', /n2\s+unreachable\s+voter/);
-    await shows(page, '#verdict', /Needs attention[\s\S]*n2[\s\S]*Remedy/);
+    await untilShown(page, '#members', /n2\s+unreachable\s+voter/);
+    await untilShown(page, '#verdict', /Needs attention[\s\S]*n2[\s\S]*Remedy/);
 
     await members.kill(1);
-    await shows(page, '#members', /n1\s+unreachable[\s\S]*n2\s+unreachable/);
+    await untilShown(page, '#members', /n1\s+unreachable[\s\S]*n2\s+unreachable/);
     await page.until(`document.title.includes('Outage')`);
     await page.evaluate(`location.hash = '#key=kept'`);
-    await shows(page, '#versions', /1 B/);
+    await untilShown(page, '#versions', /1 B/);
     assert.equal(await page.overflow(), 0);
     assert.deepEqual(page.errors, []);
 
     await members.kill(0);
-    await shows(page, '#verdict', /This member is not responding[\s\S]*another member:\s*n1\s*n2/);
+    await untilShown(
+      page,
+      '#verdict',
+      /This member is not responding[\s\S]*another member:\s*n1\s*n2/,
+    );
     assert.doesNotMatch(await page.evaluate(text('#members')), /\sup\s|leader|follower/);
 
     await Promise.all([members.restart(0), members.restart(1)]);
-    await shows(page, '#verdict', /Needs attention/);
+    await untilShown(page, '#verdict', /Needs attention/);
     await page.close();
   },
 );

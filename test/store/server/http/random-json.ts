@@ -7,9 +7,16 @@ import { base64 } from './wire.ts';
 const keys = ['a', 'b', 'ab', '\0', '\xfb\xff\xfe', '\xfb\xef', 'z'];
 
 /** Boundary values. Their negatives are used too. */
-const ends = [2n ** 31n, 2n ** 32n, 2n ** 53n - 1n, 2n ** 53n + 1n, 10n ** 18n, 2n ** 63n - 1n];
+const boundaries = [
+  2n ** 31n,
+  2n ** 32n,
+  2n ** 53n - 1n,
+  2n ** 53n + 1n,
+  10n ** 18n,
+  2n ** 63n - 1n,
+];
 
-const wrongValues = [
+const invalidValues = [
   '1.5',
   '"1.5"',
   '[1]',
@@ -65,15 +72,15 @@ export class RandomJson {
 
   #integer(): bigint {
     const small = BigInt(this.pick([this.below(4), this.revision - this.below(5)]));
-    const end = this.pick(ends);
+    const end = this.pick(boundaries);
     return this.pick([small, small, small, small, end, end, -end - 1n, -1n]);
   }
 
   #value(field: Field, name: string, depth: number): string {
     const chance = this.below(100);
-    if (chance === 0) return this.pick(wrongValues);
+    if (chance === 0) return this.pick(invalidValues);
     // Leases must outlive the test, and have the same ids in both stores.
-    if (name === 'TTL') return this.integer(this.pick([100_000n, 9_000_000_000n, ...ends]));
+    if (name === 'TTL') return this.integer(this.pick([100_000n, 9_000_000_000n, ...boundaries]));
     return chance < 3 ? 'null' : this.#item(field, name, depth);
   }
 

@@ -14,7 +14,7 @@ import { type HttpOptions, serveHttp } from '../../../../src/store/server/http/h
 import { listen } from '../../../../src/store/server/net/listener.ts';
 import { FrameReader } from '../../../../src/store/server/net/websocket-frames.ts';
 import { clientsOf } from '../net/accounts.ts';
-import { frame, handshake, type Request, Wire } from './wire.ts';
+import { frame, handshake, RawHttpClient, type Request } from './wire.ts';
 
 const pair = (length: number) => keyValue.create({ key: 'k', value: 'v'.repeat(length) });
 
@@ -77,50 +77,50 @@ async function start(t: TestContext, flags: readonly string[] = [], budgetBytes 
   return { port, listener, seen, accounts, lastWatch };
 }
 
-async function until(holds: () => boolean): Promise<void> {
-  while (!holds()) await setImmediate();
+async function until(condition: () => boolean): Promise<void> {
+  while (!condition()) await setImmediate();
 }
 
-const watching: Request = { target: '/v3/watch', body: '{}' };
-const putting: Request = { target: '/v3/kv/put', body: '{}' };
+const watchRequest: Request = { target: '/v3/watch', body: '{}' };
+const putRequest: Request = { target: '/v3/kv/put', body: '{}' };
 const counts = [0, 7, 1, 1, 300, 0];
 const countOf = (text: string): number => JSON.parse(text).result.events?.length ?? 0;
 
 test('each gateway message is one HTTP chunk, even if its JSON does not fit in memory', async (t) => {
   for (const budgetBytes of [2 ** 32, 2 ** 24]) {
     const { port, lastWatch, accounts } = await start(t, [], budgetBytes);
-    const wire = new Wire(port);
-    await wire.ask(watching);
-    assert.equal(await wire.chunk(), '{"result":{"created":true}}\n');
+    const client = new RawHttpClient(port);
+    await client.request(watchRequest);
+    assert.equal(await client.chunk(), '{"result":{"created":true}}\n');
     for (const count of counts) lastWatch().send(eventsOf(count));
     lastWatch().end();
-    for (const count of counts) assert.equal(countOf(await wire.chunk()), count);
-    assert.equal(await wire.chunk(), '');
-    await wire.ask(watching);
+    for (const count of counts) assert.equal(countOf(await client.chunk()), count);
+    assert.equal(await client.chunk(), '');
+    await client.request(watchRequest);
     lastWatch().send(eventsOf(2000));
-    wire.socket.destroy();
+    client.socket.destroy();
     await until(() => accounts.every(({ answers }) => answers.pool.heldBytes === 0));
   }
 });
 
 test('a gateway connection stays open after any kind of request', async (t) => {
   const { port, seen } = await start(t);
-  const wire = new Wire(port);
-  const h2c = { ...putting, headers: { Connection: 'Upgrade', Upgrade: 'h2c' } };
+  const client = new RawHttpClient(port);
+  const h2c = { ...putRequest, headers: { Connection: 'Upgrade', Upgrade: 'h2c' } };
   const requests: (readonly [Request, number])[] = [
     ...Array(12).fill([h2c, 200]),
-    [{ ...putting, body: `wrong${' '.repeat(1_000_000)}` }, 400],
-    [{ ...putting, body: `{"key":"${'a'.repeat(1_000_000)}"}` }, 429],
-    [{ ...putting, version: '1.0', headers: { Connection: 'keep-alive' } }, 200],
+    [{ ...putRequest, body: `wrong${' '.repeat(1_000_000)}` }, 400],
+    [{ ...putRequest, body: `{"key":"${'a'.repeat(1_000_000)}"}` }, 429],
+    [{ ...putRequest, version: '1.0', headers: { Connection: 'keep-alive' } }, 200],
     [{ target: '/', verb: 'OPTIONS' }, 200],
     // This handler ignores that its call has timed out.
     [{ target: '/v3/kv/range', body: '', headers: { 'Grpc-Metadata-Late': 'true' } }, 504],
-    [{ ...putting, body: '{}{}' }, 200],
+    [{ ...putRequest, body: '{}{}' }, 200],
   ];
   t.mock.method(process, 'emitWarning', assert.fail);
   for (const [request, status] of requests) {
-    const head = await wire.ask(request);
-    await wire.text(head);
+    const head = await client.request(request);
+    await client.text(head);
     assert.deepEqual([head.status, head.headers['keep-alive']], [status, undefined]);
   }
   assert.equal(seen.puts, 14);
@@ -128,10 +128,10 @@ test('a gateway connection stays open after any kind of request', async (t) => {
 
 test('an HTTP request that offers an unsupported upgrade gets a normal response, however it arrives', async (t) => {
   const { port, seen, accounts } = await start(t);
-  const wire = new Wire(port);
+  const client = new RawHttpClient(port);
   const statusOfNext = async (): Promise<number> => {
-    const head = await wire.head();
-    await wire.text(head);
+    const head = await client.head();
+    await client.text(head);
     return head.status;
   };
   const h2c = { Connection: 'Upgrade, HTTP2-Settings', Upgrade: 'h2c', 'HTTP2-Settings': '' };
@@ -143,22 +143,22 @@ test('an HTTP request that offers an unsupported upgrade gets a normal response,
     ['GET', { ...handshake, 'Content-Length': '2' }, '{}', 501],
   ] as const) {
     const requests = accounts.length;
-    wire.send({ target: putting.target, verb, headers });
+    client.send({ target: putRequest.target, verb, headers });
     await until(() => accounts.length > requests);
-    wire.socket.write(body);
+    client.socket.write(body);
     assert.equal(await statusOfNext(), status);
   }
-  wire.socket.cork();
-  wire.send({ target: '/', headers: h2c });
-  wire.send(putting);
-  wire.socket.uncork();
+  client.socket.cork();
+  client.send({ target: '/', headers: h2c });
+  client.send(putRequest);
+  client.socket.uncork();
   assert.deepEqual([await statusOfNext(), await statusOfNext(), seen.puts], [200, 200, 4]);
 });
 
 test('over a WebSocket, each message is one frame, and pings are answered between them', async (t) => {
   const { port, lastWatch, listener } = await start(t);
-  const wire = new Wire(port);
-  const { status, headers } = await wire.ask({
+  const client = new RawHttpClient(port);
+  const { status, headers } = await client.request({
     target: '/v3beta/watch',
     headers: { ...handshake, 'Sec-WebSocket-Protocol': 'Bearer, secret' },
   });
@@ -167,12 +167,12 @@ test('over a WebSocket, each message is one frame, and pings are answered betwee
     [101, 's3pPLMBiTxaQ9kYGzzhZRbK+xOo=', 'Bearer'],
   );
   assert.equal(lastWatch().metadata('authorization'), 'secret');
-  wire.socket.write(frame(1, '{}'));
-  assert.deepEqual(await wire.frame(), { first: 0x81, text: '{"result":{"created":true}}' });
+  client.socket.write(frame(1, '{}'));
+  assert.deepEqual(await client.frame(), { first: 0x81, text: '{"result":{"created":true}}' });
   for (const count of counts) lastWatch().send(eventsOf(count));
-  wire.socket.write(frame(9, 'ping'));
+  client.socket.write(frame(9, 'ping'));
   const frames = [];
-  for (const _ of [...counts, 'pong']) frames.push(await wire.frame());
+  for (const _ of [...counts, 'pong']) frames.push(await client.frame());
   assert.deepEqual(
     frames.filter(({ first }) => first !== 0x81),
     [{ first: 0x8a, text: 'ping' }],
@@ -182,9 +182,9 @@ test('over a WebSocket, each message is one frame, and pings are answered betwee
     counts,
   );
   const closing = listener.close(2 ** 31 - 1);
-  assert.match((await wire.frame()).text, /^\{"error":\{"code":14,/);
-  assert.deepEqual(await wire.frame(), { first: 0x88, text: '\x03\xe8' });
-  wire.socket.destroy();
+  assert.match((await client.frame()).text, /^\{"error":\{"code":14,/);
+  assert.deepEqual(await client.frame(), { first: 0x88, text: '\x03\xe8' });
+  client.socket.destroy();
   await closing;
 });
 
@@ -196,12 +196,12 @@ test('closing a WebSocket frees its call, and is not treated as an empty request
     [null, null],
   ] as const) {
     for (const target of ['/v3/watch', '/v3/kv/put']) {
-      const wire = new Wire(port);
-      await wire.ask({ target, headers: handshake });
-      if (last === null) wire.socket.resetAndDestroy();
+      const client = new RawHttpClient(port);
+      await client.request({ target, headers: handshake });
+      if (last === null) client.socket.resetAndDestroy();
       else {
-        wire.socket.write(last);
-        assert.deepEqual(await wire.frame(), { first: 0x88, text: code });
+        client.socket.write(last);
+        assert.deepEqual(await client.frame(), { first: 0x88, text: code });
       }
       await until(() => lastWatch().isOver && accounts.at(-1)?.calls.heldBytes === 0);
     }
@@ -210,11 +210,11 @@ test('closing a WebSocket frees its call, and is not treated as an empty request
 });
 
 test('a response of unknown length is sent as one fragmented WebSocket message', async (t) => {
-  const wire = new Wire((await start(t)).port);
-  await wire.ask({ target: '/v3/kv/range', headers: handshake });
-  wire.socket.write(frame(2, '{}'));
-  const frames = [await wire.frame()];
-  while ((frames.at(-1)?.first ?? 0) < 0x80) frames.push(await wire.frame());
+  const client = new RawHttpClient((await start(t)).port);
+  await client.request({ target: '/v3/kv/range', headers: handshake });
+  client.socket.write(frame(2, '{}'));
+  const frames = [await client.frame()];
+  while ((frames.at(-1)?.first ?? 0) < 0x80) frames.push(await client.frame());
   assert.deepEqual([...new Set(frames.map(({ first }) => first))], [1, 0, 0x80]);
   assert.equal(JSON.parse(frames.map(({ text }) => text).join('')).kvs.length, 2);
 });
@@ -261,10 +261,14 @@ test('WebSocket frames are parsed across any chunk boundary, and invalid ones ar
 
 test('Grpc-Timeout ends a gateway call, with an HTTP error status if no response was sent yet', async (t) => {
   const { port } = await start(t);
-  const wire = new Wire(port);
-  const head = await wire.ask({ ...watching, body: '', headers: { 'Grpc-Timeout': '2m' } });
+  const client = new RawHttpClient(port);
+  const head = await client.request({
+    ...watchRequest,
+    body: '',
+    headers: { 'Grpc-Timeout': '2m' },
+  });
   const line = '{"error":{"code":4,"message":"context deadline exceeded"}}\n';
-  assert.deepEqual([head.status, await wire.text(head)], [504, line]);
+  assert.deepEqual([head.status, await client.text(head)], [504, line]);
 });
 
 test('requests from disallowed origins or for disallowed hosts reach no gateway method', async (t) => {
@@ -284,15 +288,15 @@ test('requests from disallowed origins or for disallowed hosts reach no gateway 
     [421, 'rebound.test', { origin: 'http://rebound.test' }],
   ] as const) {
     const before = seen.puts;
-    const own = { Host: host, ...headers };
-    const first = await new Wire(port).ask({ ...putting, headers: own });
-    const socket = await new Wire(port).ask({
+    const requestHeaders = { Host: host, ...headers };
+    const first = await new RawHttpClient(port).request({ ...putRequest, headers: requestHeaders });
+    const socket = await new RawHttpClient(port).request({
       target: '/v3/watch',
-      headers: { ...own, ...handshake },
+      headers: { ...requestHeaders, ...handshake },
     });
     const stream = session.request({
       ':method': 'POST',
-      ':path': putting.target,
+      ':path': putRequest.target,
       ':authority': host,
       ...headers,
     });
@@ -301,7 +305,7 @@ test('requests from disallowed origins or for disallowed hosts reach no gateway 
     assert.deepEqual(
       [first.status, second[':status'], socket.status, seen.puts - before, ...origins],
       [status, status, ...(status === 200 ? [101, 2] : [status, 0]), allowed, allowed],
-      JSON.stringify(own),
+      JSON.stringify(requestHeaders),
     );
   }
   assert.deepEqual([...seen.problems], ['origin', 'host']);
@@ -322,7 +326,7 @@ test('the HTTP flags allow all origins and hosts by default, and can disable the
   for (const origin of ['a.test', 'a.test:80', 'http://a.test/page', 'null']) {
     assert.throws(() => parseMemberFlags(['--cors', origin], {}), /--cors must be \* or origins/);
   }
-  const wire = new Wire((await start(t, ['--enable-grpc-gateway=false'])).port);
-  assert.equal(await wire.text(await wire.ask(putting)), '404 page not found\n');
-  assert.match(await wire.text(await wire.ask({ target: '/' })), /^see \/metrics/);
+  const client = new RawHttpClient((await start(t, ['--enable-grpc-gateway=false'])).port);
+  assert.equal(await client.text(await client.request(putRequest)), '404 page not found\n');
+  assert.match(await client.text(await client.request({ target: '/' })), /^see \/metrics/);
 });

@@ -12,7 +12,7 @@ export interface Request {
   readonly body?: string;
 }
 
-export interface Head {
+export interface ResponseHead {
   readonly status: number;
   /** The headers, keyed by lower-case name. */
   readonly headers: { readonly [name: string]: string };
@@ -40,7 +40,7 @@ export const handshake = {
   'Sec-WebSocket-Key': 'dGhlIHNhbXBsZSBub25jZQ==',
 } as const;
 
-export class Wire {
+export class RawHttpClient {
   readonly socket: Socket;
   readonly #chunks: AsyncIterator<Buffer>;
   #unread: Buffer = Buffer.alloc(0);
@@ -51,7 +51,7 @@ export class Wire {
   }
 
   /** Sends a request, and reads the head of its response. */
-  ask(request: Request): Promise<Head> {
+  request(request: Request): Promise<ResponseHead> {
     this.send(request);
     return this.head();
   }
@@ -67,7 +67,7 @@ export class Wire {
     this.socket.write(`${first}\r\n${lines.join('')}\r\n${body ?? ''}`);
   }
 
-  async head(): Promise<Head> {
+  async head(): Promise<ResponseHead> {
     const status = Number((await this.#line()).split(' ')[1]);
     const headers: { [name: string]: string } = {};
     for (let line = await this.#line(); line !== ''; line = await this.#line()) {
@@ -78,14 +78,14 @@ export class Wire {
   }
 
   /** Yields each HTTP chunk of a response body, or the whole body if it is not chunked. */
-  async *body({ headers }: Head): AsyncIterable<string> {
+  async *body({ headers }: ResponseHead): AsyncIterable<string> {
     if (headers['transfer-encoding'] !== 'chunked') {
       return yield String(await this.#take(Number(headers['content-length'] ?? Infinity)));
     }
     for (let chunk = await this.chunk(); chunk !== ''; chunk = await this.chunk()) yield chunk;
   }
 
-  async text(head: Head): Promise<string> {
+  async text(head: ResponseHead): Promise<string> {
     let text = '';
     for await (const chunk of this.body(head)) text += chunk;
     return text;
@@ -126,14 +126,14 @@ export class Wire {
 
   async #fill(length: number): Promise<boolean> {
     const parts = [this.#unread];
-    let has = this.#unread.length;
-    while (has < length) {
+    let bufferedBytes = this.#unread.length;
+    while (bufferedBytes < length) {
       const { done, value } = await this.#chunks.next();
       if (done) break;
       parts.push(value);
-      has += value.length;
+      bufferedBytes += value.length;
     }
     if (parts.length > 1) this.#unread = Buffer.concat(parts);
-    return has >= length;
+    return bufferedBytes >= length;
   }
 }

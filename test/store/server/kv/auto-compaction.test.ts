@@ -16,10 +16,10 @@ const minuteMs = 60_000;
 const hour: Retention = { mode: 'periodic', ms: 60 * minuteMs };
 
 /** A fake member whose revision advances once a minute. */
-class Compacting {
+class FakeMember {
   readonly #clock = new VirtualClock();
   /** The compactions so far, each formatted as `REVISION at MINUTE`. */
-  readonly made: string[] = [];
+  readonly compactions: string[] = [];
   saved: readonly Sample[] = [];
   isLeader = true;
   lastRevision = Number.POSITIVE_INFINITY;
@@ -39,7 +39,7 @@ class Compacting {
       isLeader: () => this.isLeader,
       compact: async (revision) => {
         this.#compactRevision = revision;
-        this.made.push(`${revision} at ${minute()}`);
+        this.compactions.push(`${revision} at ${minute()}`);
       },
       file: {
         load: () => this.saved,
@@ -55,53 +55,53 @@ class Compacting {
     this.#timers.end();
   }
 
-  async pass(minutes: number): Promise<void> {
+  async advanceMinutes(minutes: number): Promise<void> {
     await this.#clock.advance(minutes * minuteMs);
   }
 }
 
 test('periodic auto-compaction keeps the last hour readable', async () => {
-  const member = new Compacting().start(hour);
-  await member.pass(80);
-  assert.deepEqual(member.made, ['5 at 65', '10 at 70', '15 at 75', '20 at 80']);
+  const member = new FakeMember().start(hour);
+  await member.advanceMinutes(80);
+  assert.deepEqual(member.compactions, ['5 at 65', '10 at 70', '15 at 75', '20 at 80']);
 });
 
 test('revision auto-compaction keeps the last 1,000 revisions readable', async () => {
-  const member = new Compacting().start({ mode: 'revision', revisions: 1000 });
-  await member.pass(1011);
-  assert.deepEqual(member.made, ['5 at 1005', '10 at 1010']);
+  const member = new FakeMember().start({ mode: 'revision', revisions: 1000 });
+  await member.advanceMinutes(1011);
+  assert.deepEqual(member.compactions, ['5 at 1005', '10 at 1010']);
 });
 
 test('a member that is leader only briefly still runs a due auto-compaction', async () => {
-  const member = new Compacting().start(hour);
+  const member = new FakeMember().start(hour);
   member.isLeader = false;
-  await member.pass(79);
+  await member.advanceMinutes(79);
   member.isLeader = true;
-  await member.pass(1);
-  assert.deepEqual(member.made, ['20 at 80']);
+  await member.advanceMinutes(1);
+  assert.deepEqual(member.compactions, ['20 at 80']);
 });
 
 test('restarts do not reset the auto-compaction period, and downtime does not count towards it', async () => {
-  const member = new Compacting();
+  const member = new FakeMember();
   for (let starts = 0; starts < 3; starts++) {
-    await member.start(hour).pass(25);
+    await member.start(hour).advanceMinutes(25);
     member.stop();
-    await member.pass(5);
+    await member.advanceMinutes(5);
   }
-  assert.deepEqual(member.made, ['5 at 75', '10 at 80', '15 at 85']);
+  assert.deepEqual(member.compactions, ['5 at 75', '10 at 80', '15 at 85']);
 });
 
 test('an idle store is auto-compacted only once', async () => {
-  const member = new Compacting().start(hour);
+  const member = new FakeMember().start(hour);
   member.lastRevision = 3;
-  await member.pass(200);
-  assert.deepEqual(member.made, ['3 at 65']);
+  await member.advanceMinutes(200);
+  assert.deepEqual(member.compactions, ['3 at 65']);
 });
 
 test('auto-compaction keeps few revision samples even with a long retention', async () => {
-  const member = new Compacting().start({ mode: 'periodic', ms: 10_000 * minuteMs });
-  await member.pass(10_010);
-  assert.deepEqual(member.made, ['5 at 10005']);
+  const member = new FakeMember().start({ mode: 'periodic', ms: 10_000 * minuteMs });
+  await member.advanceMinutes(10_010);
+  assert.deepEqual(member.compactions, ['5 at 10005']);
   assert.ok(member.saved.length <= 502, `${member.saved.length} samples`);
 });
 

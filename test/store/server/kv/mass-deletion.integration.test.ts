@@ -8,7 +8,7 @@ import { Members, post } from '../members.ts';
 /** The number of keys, chosen to exceed JavaScript's limit on function arguments. */
 const keys = 130_000;
 /** The maximum number of operations in a transaction. */
-const together = 128;
+const maxTxnOps = 128;
 const writers = 16;
 
 test('a watch receives an event for every key of a large deletion', async () => {
@@ -17,7 +17,7 @@ test('a watch receives an event for every key of a large deletion', async () => 
   let next = 0;
   const write = async (): Promise<void> => {
     while (next < keys) {
-      const puts = Array.from({ length: Math.min(together, keys - next) }, () => ({
+      const puts = Array.from({ length: Math.min(maxTxnOps, keys - next) }, () => ({
         put: `k${next++}`,
         value: '',
       }));

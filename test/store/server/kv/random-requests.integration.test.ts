@@ -28,9 +28,9 @@ import { MemoryDisk } from '../../../persistence/memory-disk.ts';
 import { isDeep } from '../../../support/tiers.ts';
 import { keyspaceInMemory } from '../../mvcc/in-memory.ts';
 import { compareOf, operationOf, putOf, rangeOf, txnOf } from '../../mvcc/requests.ts';
-import { drawOperation, drawRevision } from '../drawn-requests.ts';
+import { randomOperation, randomRevision } from '../drawn-requests.ts';
 import { MachineInMemory } from '../machine-in-memory.ts';
-import { PlainService } from '../plain-service.ts';
+import { ModelService } from '../plain-service.ts';
 import { raiseLevelCommand } from '../raise-level.ts';
 
 const types = {
@@ -97,7 +97,7 @@ class Service {
   }
 
   /** Resolves to the response, or to the error message. */
-  ask(name: keyof typeof types, request: object): Promise<unknown> {
+  call(name: keyof typeof types, request: object): Promise<unknown> {
     const [requestType, type] = types[name] as unknown as readonly MessageType<object>[];
     return new Promise((resolve) => {
       const reply = (...parts: readonly Uint8Array[]): void => {
@@ -131,14 +131,14 @@ class Service {
   }
 
   /** Sends an operation as a standalone request, outside a transaction. */
-  askFor(operation: Operation): Promise<unknown> {
+  callOperation(operation: Operation): Promise<unknown> {
     const [name = '', request] = Object.entries(operation).find(([, value]) => value) ?? [];
-    return this.ask(name.slice('request'.length) as keyof typeof types, request);
+    return this.call(name.slice('request'.length) as keyof typeof types, request);
   }
 }
 
 /** Returns the model's response, or the error message if the model rejects the request. */
-function answerOf(answer: () => unknown): unknown {
+function responseOrError(answer: () => unknown): unknown {
   try {
     return answer();
   } catch (error) {
@@ -153,46 +153,46 @@ function isAllowed(access: AccessControl, operation: Operation): boolean {
   const written = requestPut ? { key: requestPut.key, rangeEnd: '' } : requestDeleteRange;
   const isReturned = (requestPut ?? requestDeleteRange)?.prevKv === true;
   const read = [requestRange, isReturned ? written : undefined, ...(requestTxn?.compare ?? [])];
-  const within = [...(requestTxn?.success ?? []), ...(requestTxn?.failure ?? [])];
+  const nested = [...(requestTxn?.success ?? []), ...(requestTxn?.failure ?? [])];
   return (
     (written === undefined || access.mayWrite('ann', written)) &&
     read.every((keys) => keys === undefined || access.mayRead('ann', keys)) &&
-    within.every((each) => isAllowed(access, each))
+    nested.every((each) => isAllowed(access, each))
   );
 }
 
 async function run(seed: number, machine: StoreMachine): Promise<void> {
   const random = createRandom(seed);
-  const plain = new PlainService();
+  const model = new ModelService();
   const service = new Service(machine);
   for (let step = 0; step < 500; step++) {
     const at = `seed ${seed}, step ${step}`;
     const ID = BigInt(nextInteger(random, 1, 5));
     const kind = nextInteger(random, 0, 30);
     if (kind === 0) {
-      const request = { revision: drawRevision(random, plain), physical: ID > 2n };
-      const expected = answerOf(() => plain.compact(request.revision));
-      assert.deepEqual(await service.ask('Compact', request), expected, at);
+      const request = { revision: randomRevision(random, model), physical: ID > 2n };
+      const expected = responseOrError(() => model.compact(request.revision));
+      assert.deepEqual(await service.call('Compact', request), expected, at);
     } else if (kind === 1) {
       await service.changeLease(ID, false);
-      plain.revoke(ID);
+      model.revoke(ID);
     } else if (kind < 4) {
       await service.changeLease(ID, true);
-      plain.leases.add(ID);
+      model.leases.add(ID);
     } else if (kind === 4) {
       if (machine instanceof MachineInMemory)
         machine.install(machine, nextInteger(random, 1, 1000));
     } else if (kind === 5) await stepByStep(machine.keyspace.collect(7), () => null);
     else {
-      const operation = drawOperation(random, plain);
+      const operation = randomOperation(random, model);
       const expected = isAllowed(machine.access, operation)
-        ? answerOf(() => Object.values(plain.answer(operation)).find(Boolean))
+        ? responseOrError(() => Object.values(model.execute(operation)).find(Boolean))
         : apiError('permissionDenied').message;
-      assert.deepEqual(await service.askFor(operation), expected, at);
+      assert.deepEqual(await service.callOperation(operation), expected, at);
       const { requestRange } = operation;
       if (requestRange !== undefined && isInOrder(requestRange))
         assert.deepEqual(
-          await service.ask('RangeStream', requestRange),
+          await service.call('RangeStream', requestRange),
           expected,
           `${at}, streamed`,
         );
@@ -235,7 +235,7 @@ test('random KV requests to an on-disk store get the same responses as from a re
 test('an invalid KV request is rejected, even in a txn branch that is not taken', async () => {
   const service = new Service(new StoreMachine(keyspaceInMemory));
   const noKey = { key: '', rangeEnd: '', prevKv: false };
-  const wrong: readonly (readonly [Partial<Operation>, ApiErrorName])[] = [
+  const invalid: readonly (readonly [Partial<Operation>, ApiErrorName])[] = [
     [{ requestRange: rangeOf('') }, 'keyNotProvided'],
     [{ requestPut: putOf('') }, 'keyNotProvided'],
     [{ requestDeleteRange: noKey }, 'keyNotProvided'],
@@ -247,15 +247,15 @@ test('an invalid KV request is rejected, even in a txn branch that is not taken'
     [{ requestPut: putOf('a', 'v', { ignoreValue: true }) }, 'valueProvided'],
     [{ requestPut: putOf('a', '', { ignoreLease: true, lease: 1n }) }, 'leaseProvided'],
   ];
-  for (const [request, refusal] of wrong) {
+  for (const [request, refusal] of invalid) {
     const operation = operationOf(request);
     const { message } = apiError(refusal);
-    assert.equal(await service.askFor(operation), message);
+    assert.equal(await service.callOperation(operation), message);
     for (const branch of ['success', 'failure']) {
       const requestTxn = txnOf({ [branch]: [operation] });
-      assert.equal(await service.ask('Txn', requestTxn), message);
-      const within = { failure: [operationOf({ requestTxn })] };
-      assert.equal(await service.ask('Txn', within), message);
+      assert.equal(await service.call('Txn', requestTxn), message);
+      const nested = { failure: [operationOf({ requestTxn })] };
+      assert.equal(await service.call('Txn', nested), message);
     }
   }
 });

@@ -6,7 +6,7 @@ import { setImmediate } from 'node:timers/promises';
 import { realLoop } from '../../../../src/replica/event-loop.ts';
 import { ReadBatches } from '../../../../src/store/server/kv/read-batches.ts';
 import type { RequestContext } from '../../../../src/store/server/member/member.ts';
-import { accountOf } from '../net/accounts.ts';
+import { admitClient } from '../net/accounts.ts';
 
 function setUp() {
   const queries: (RequestContext & { readonly confirm: () => void })[] = [];
@@ -15,7 +15,7 @@ function setUp() {
     query: (read, call) => queries.push({ ...call, confirm: read as () => void }),
   });
   const ended: string[] = [];
-  const account = accountOf();
+  const account = admitClient();
   const add = (name: string, timeoutMs = 5000, read = (): unknown => ended.push(name)): void =>
     reads.add(
       read,
@@ -56,12 +56,12 @@ test('a batched read is not failed by the timeout or the error of another read',
 
 test('excess pending reads are rejected until earlier ones complete or fail', async () => {
   const { queries, ended, add } = setUp();
-  for (const isAnswered of [true, false, true]) {
+  for (const succeeds of [true, false, true]) {
     ended.length = 0;
     for (let at = 0; at <= 10_000; at++) add(`${at}`);
     assert.deepEqual(ended, ['10000: etcdserver: too many requests']);
     await setImmediate();
-    if (isAnswered) queries.at(-1)?.confirm();
+    if (succeeds) queries.at(-1)?.confirm();
     else queries.at(-1)?.fail({ code: 14, message: 'late' });
   }
 });

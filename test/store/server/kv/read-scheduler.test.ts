@@ -8,7 +8,7 @@ import type { UnaryCall } from '../../../../src/rpc/grpc/server.ts';
 import type { Steps } from '../../../../src/store/mvcc/steps.ts';
 import { ReadScheduler, type ReadSlot } from '../../../../src/store/server/kv/read-scheduler.ts';
 import { defaultThresholds } from '../../../../src/store/tuning/thresholds.ts';
-import { accountOf, clientsOf } from '../net/accounts.ts';
+import { admitClient, clientsOf } from '../net/accounts.ts';
 
 const tooMany = 'etcdserver: too many requests';
 
@@ -21,7 +21,7 @@ function setUp(answersBytes = 8 * 2 ** 20) {
   });
   const clients = clientsOf();
   const events: string[] = [];
-  const callOf = (account = accountOf(clients), waitingBytes = 0): UnaryCall =>
+  const callOf = (account = admitClient(clients), waitingBytes = 0): UnaryCall =>
     ({
       account,
       timeoutMs: Number.POSITIVE_INFINITY,
@@ -37,29 +37,29 @@ function setUp(answersBytes = 8 * 2 ** 20) {
       ({ message }: Error) => events.push(`${name}: ${message}`),
     );
   };
-  const longFor = (ms: number) => async (slot: ReadSlot) => {
+  const longRead = (ms: number) => async (slot: ReadSlot) => {
     if (!slot.beginStreaming()) return;
     await new Promise<void>((resolve) => clock.after(ms, resolve));
   };
-  return { clock, clients, events, callOf, run, longFor };
+  return { clock, clients, events, callOf, run, longFor: longRead };
 }
 
 test('long reads beyond the concurrency limit wait or are rejected, and do not delay short reads', async () => {
-  const { clock, events, callOf, run, longFor } = setUp();
-  for (const name of 'abcde') run(name, callOf(), longFor(5000));
+  const { clock, events, callOf, run, longFor: longRead } = setUp();
+  for (const name of 'abcde') run(name, callOf(), longRead(5000));
   run('short', callOf(), async () => {});
   await clock.advance(20_000);
   assert.deepEqual(events, ['short', 'a', 'b', `e: ${tooMany}`, 'c', 'd']);
 });
 
 test('a long read does not wait for other, slow clients, and does not delay short reads', async () => {
-  const { clock, events, callOf, run, longFor } = setUp();
+  const { clock, events, callOf, run, longFor: longRead } = setUp();
   const manySteps = async (slot: ReadSlot): Promise<void> => {
     for (let step = 0; step < 100; step++) void slot.pause();
     if (slot.awaitedSlot !== null) return;
     await new Promise<void>((resolve) => clock.after(100, resolve));
   };
-  for (const name of 'ab') run(name, callOf(), longFor(5000));
+  for (const name of 'ab') run(name, callOf(), longRead(5000));
   for (const name of 'cde') run(name, callOf(), manySteps);
   run('short', callOf(), async () => {});
   await clock.advance(1000);
@@ -67,43 +67,43 @@ test('a long read does not wait for other, slow clients, and does not delay shor
 });
 
 test('one connection cannot use up the limit on concurrent reads', async () => {
-  const { clock, clients, events, callOf, run, longFor } = setUp();
-  const greedy = accountOf(clients);
-  for (const name of 'abc') run(name, callOf(greedy), longFor(1000));
+  const { clock, clients, events, callOf, run, longFor: longRead } = setUp();
+  const heavyAccount = admitClient(clients);
+  for (const name of 'abc') run(name, callOf(heavyAccount), longRead(1000));
   await clock.advance(100);
-  run('other', callOf(), longFor(100));
+  run('other', callOf(), longRead(100));
   await clock.advance(5000);
   assert.deepEqual(events, ['other', 'a', 'b', 'c']);
-  assert.equal(greedy.requests.pool.heldBytes, 0);
+  assert.equal(heavyAccount.requests.pool.heldBytes, 0);
 });
 
 test('a streaming read whose client has stalled is aborted when another client is waiting to read', async () => {
-  const { clock, events, callOf, run, longFor } = setUp();
+  const { clock, events, callOf, run, longFor: longRead } = setUp();
   const call = callOf(undefined, 2 ** 21);
   run('stalled', call, (slot) => {
     slot.beginStreaming();
     slot.hold(1000);
     return slot.waitForDrain();
   });
-  run('busy', callOf(), longFor(1e6));
+  run('busy', callOf(), longRead(1e6));
   await clock.advance(10_000);
   assert.deepEqual(events, []);
-  run('next', callOf(), longFor(10));
+  run('next', callOf(), longRead(10));
   await clock.advance(200);
   assert.deepEqual(events, [`stalled: ${tooMany}`, 'next']);
   assert.equal(call.account.answers.heldBytes, 0);
 });
 
 test('a streaming read continues for a slow client, but is eventually aborted for a stalled client', async () => {
-  const { clock, events, callOf, run, longFor } = setUp();
+  const { clock, events, callOf, run, longFor: longRead } = setUp();
   const slow = { ...callOf(), waitingBytes: 2 ** 21 };
   const untilRead = (slot: ReadSlot): Promise<void> => {
     slot.beginStreaming();
     return slot.waitForDrain();
   };
   run('slow', slow, untilRead);
-  run('busy', callOf(), longFor(6500));
-  run('next', callOf(), longFor(1000));
+  run('busy', callOf(), longRead(6500));
+  run('next', callOf(), longRead(1000));
   for (let second = 0; second < 6; second++) {
     slow.waitingBytes -= 100_000;
     await clock.advance(1000);

@@ -22,13 +22,13 @@ import {
   watchCreateRequest,
 } from '../../../../src/store/api/watch.ts';
 import { type Route, routes } from '../../../../src/store/server/http/gateway-routes.ts';
-import { PlainKeyspace } from '../../mvcc/plain-keyspace.ts';
+import { ModelKeyspace } from '../../mvcc/plain-keyspace.ts';
 import { putOf } from '../../mvcc/requests.ts';
 import { Members, post } from '../members.ts';
 
 const random = createRandom(1);
-const draw = (below: number): number => nextInteger(random, 0, below);
-const isDrawn = (): boolean => draw(2) === 0;
+const randomBelow = (below: number): number => nextInteger(random, 0, below);
+const randomBoolean = (): boolean => randomBelow(2) === 0;
 
 const members = await Members.start(3, [
   ...['--watch-progress-notify-interval', '100ms', '--unsafe-no-fsync'],
@@ -40,22 +40,22 @@ const clients = await Promise.all(ports.map((port) => GrpcClient.connect(port)))
 after(() => clients.map((client) => client.close()));
 
 /** Calls a member over gRPC or the JSON gateway, chosen at random. */
-async function call<Answer>(path: string, request: object, at = draw(3)): Promise<Answer> {
+async function call<Result>(path: string, request: object, at = randomBelow(3)): Promise<Result> {
   const { method, request: type, response } = routes[path] as Route;
-  if (isDrawn()) {
-    const answer = await clients[at]?.unary(method, type.encode(request));
-    return response.decode(answer ?? Buffer.of()) as Answer;
+  if (randomBoolean()) {
+    const result = await clients[at]?.unary(method, type.encode(request));
+    return response.decode(result ?? Buffer.of()) as Result;
   }
   const { status, body } = await post(ports[at], path, toJson(type, request) as object);
   if (status !== 200) throw new Error(String(body['message']));
-  return fromJson(response, body['result'] ?? body) as Answer;
+  return fromJson(response, body['result'] ?? body) as Result;
 }
 
 /** Starts a streaming call, and lets the test await its responses. */
-function open<Answer>(path: string, first: object, at = draw(3)) {
+function open<Result>(path: string, first: object, at = randomBelow(3)) {
   const { method, request: type, response } = routes[path] as Route;
   const events = new EventEmitter();
-  const answers = on(events, 'answer', { close: ['end'] });
+  const results = on(events, 'answer', { close: ['end'] });
   const stream = clients[at]?.stream(
     method,
     {},
@@ -66,49 +66,49 @@ function open<Answer>(path: string, first: object, at = draw(3)) {
   );
   const send = (request: object): void => stream?.send(type.encode(request));
   send(first);
-  const next = async (): Promise<Answer> => (await answers.next()).value?.[0];
+  const next = async (): Promise<Result> => (await results.next()).value?.[0];
   return { send, next, end: () => stream?.end(), cancel: () => stream?.cancel() };
 }
 
-const plain = new PlainKeyspace();
+const model = new ModelKeyspace();
 /** All changes, in the order of revisions and keys. */
 const events: (Event & { readonly kv: KeyValue })[] = [];
 /** The time to live of each lease. */
 const leases = new Map<bigint, number>();
 let compactRevision = 0;
 
-function commit(changes: Parameters<PlainKeyspace['commit']>[0]): void {
-  const before = plain.states.at(-1);
-  plain.commit(changes);
+function commit(changes: Parameters<ModelKeyspace['commit']>[0]): void {
+  const before = model.states.at(-1);
+  model.commit(changes);
   for (const { key } of changes) {
-    const kv = plain.states.at(-1)?.get(key);
-    const deleted = keyValue.create({ key, modRevision: plain.revision });
+    const kv = model.states.at(-1)?.get(key);
+    const deleted = keyValue.create({ key, modRevision: model.revision });
     events.push({ type: kv ? 0 : 1, kv: kv ?? deleted, prevKv: before?.get(key) });
   }
 }
 
-function drawKeys(): { readonly key: string; readonly rangeEnd: string } {
-  const [key = '', end = ''] = [draw(5), draw(7)].map((at) => 'abcdefg'.charAt(at));
+function randomKeyRange(): { readonly key: string; readonly rangeEnd: string } {
+  const [key = '', end = ''] = [randomBelow(5), randomBelow(7)].map((at) => 'abcdefg'.charAt(at));
   return { key, rangeEnd: end > key ? end : '' };
 }
 
 /** Asserts that a random member returns this response, at the latest revision. */
 async function expect(path: string, request: object, expected: object): Promise<void> {
-  const { header, ...answer } = await call<{ header?: ResponseHeader }>(path, request);
-  assert.deepEqual([header?.revision, answer], [plain.revision, expected], path);
+  const { header, ...result } = await call<{ header?: ResponseHeader }>(path, request);
+  assert.deepEqual([header?.revision, result], [model.revision, expected], path);
 }
 
 const keysOf = (lease: bigint): string[] =>
-  plain.range(plain.revision, '', null).flatMap((kv) => (kv.lease === lease ? [kv.key] : []));
+  model.range(model.revision, '', null).flatMap((kv) => (kv.lease === lease ? [kv.key] : []));
 
 async function change(): Promise<void> {
-  const { key, rangeEnd } = drawKeys();
-  const prevKv = isDrawn();
-  const found = plain.range(plain.revision, key, rangeEnd || `${key}\0`);
-  const lease = [...leases.keys(), 0n, 0n][draw(leases.size + 2)] ?? 0n;
-  const kind = draw(10);
+  const { key, rangeEnd } = randomKeyRange();
+  const prevKv = randomBoolean();
+  const found = model.range(model.revision, key, rangeEnd || `${key}\0`);
+  const lease = [...leases.keys(), 0n, 0n][randomBelow(leases.size + 2)] ?? 0n;
+  const kind = randomBelow(10);
   if (kind < 5) {
-    const put = putOf(key, `${plain.revision}`, { lease, prevKv });
+    const put = putOf(key, `${model.revision}`, { lease, prevKv });
     commit([put]);
     const before = found.find((kv) => kv.key === key);
     await expect('kv/put', put, { prevKv: prevKv ? before : undefined });
@@ -117,7 +117,7 @@ async function change(): Promise<void> {
     const prevKvs = prevKv ? found : [];
     await expect('kv/deleterange', { key, rangeEnd, prevKv }, { deleted: found.length, prevKvs });
   } else if (lease === 0n) {
-    const [ID, TTL] = [2n ** 62n + BigInt(leases.size), 1000 + draw(1000)];
+    const [ID, TTL] = [2n ** 62n + BigInt(leases.size), 1000 + randomBelow(1000)];
     if (leases.has(ID)) return;
     leases.set(ID, TTL);
     await expect('lease/grant', { ID, TTL }, { ID, TTL, error: '' });
@@ -138,49 +138,49 @@ async function checkLease(ID: bigint): Promise<void> {
 }
 
 /** A watch with random options, and the responses that it received. */
-class Watching {
+class RandomWatch {
   readonly request = watchCreateRequest.create({
-    ...drawKeys(),
-    startRevision: isDrawn() ? 0 : Math.max(1, plain.revision + 5 - draw(30)),
-    filters: [[], [], [0], [1]][draw(4)] ?? [],
-    prevKv: isDrawn(),
-    progressNotify: isDrawn(),
+    ...randomKeyRange(),
+    startRevision: randomBoolean() ? 0 : Math.max(1, model.revision + 5 - randomBelow(30)),
+    filters: [[], [], [0], [1]][randomBelow(4)] ?? [],
+    prevKv: randomBoolean(),
+    progressNotify: randomBoolean(),
   });
-  readonly from = this.request.startRevision || plain.revision + 1;
-  readonly isTooLate = this.from < compactRevision;
+  readonly from = this.request.startRevision || model.revision + 1;
+  readonly isCompacted = this.from < compactRevision;
   readonly seen: Event[] = [];
   isIdle = false;
 
   /** Checks a progress notification: the watch must have all events up to its revision. */
   check(revision: number): void {
     const { key, rangeEnd, filters, prevKv } = this.request;
-    const wanted = events.filter(({ type, kv }) => {
+    const matching = events.filter(({ type, kv }) => {
       const isInRange = kv.key >= key && kv.key < (rangeEnd || `${key}\0`);
       const isInTime = kv.modRevision >= this.from && kv.modRevision <= revision;
       return isInRange && isInTime && !filters.includes(type);
     });
-    const expected = prevKv ? wanted : wanted.map((event) => ({ ...event, prevKv: undefined }));
+    const expected = prevKv ? matching : matching.map((event) => ({ ...event, prevKv: undefined }));
     assert.deepEqual(this.seen, expected, JSON.stringify(this.request));
   }
 }
 
 test('keys, leases and watches on three members match a reference model', async () => {
-  const at = draw(3);
+  const at = randomBelow(3);
   const stream = open<WatchResponse>('watch', {}, at);
-  const watches = new Map<number | bigint, Watching>();
+  const watches = new Map<number | bigint, RandomWatch>();
   /** Reads responses until one satisfies `isLast`, and returns it. */
-  const until = async (isLast: (answer: WatchResponse) => boolean): Promise<WatchResponse> => {
+  const until = async (isLast: (result: WatchResponse) => boolean): Promise<WatchResponse> => {
     for (;;) {
-      const answer = await stream.next();
-      if (!answer.created) take(answer);
-      if (isLast(answer)) return answer;
+      const result = await stream.next();
+      if (!result.created) take(result);
+      if (isLast(result)) return result;
     }
   };
-  const take = ({ canceled, watchId, events, header, ...answer }: WatchResponse): void => {
+  const take = ({ canceled, watchId, events, header, ...result }: WatchResponse): void => {
     const watch = watches.get(watchId);
     watch?.seen.push(...events);
     if (canceled) {
-      assert.equal(answer.compactRevision, watch?.isTooLate ? compactRevision : 0);
+      assert.equal(result.compactRevision, watch?.isCompacted ? compactRevision : 0);
       watches.delete(watchId);
     } else if (events.length === 0) {
       if (watch !== undefined) watch.isIdle = true;
@@ -190,10 +190,10 @@ test('keys, leases and watches on three members match a reference model', async 
   for (let round = 0; round < 6; round++) {
     for (let count = 0; count < 20; count++) {
       await change();
-      if (draw(4) > 0) continue;
+      if (randomBelow(4) > 0) continue;
       // This linearizable call brings the member up to the latest revision.
       await call('lease/leases', {}, at);
-      const watch = new Watching();
+      const watch = new RandomWatch();
       stream.send({ createRequest: watch.request });
       // Request progress while the new watch may still be catching up.
       stream.send({ progressRequest: {} });
@@ -202,17 +202,17 @@ test('keys, leases and watches on three members match a reference model', async 
       watches.set(watchId, watch);
     }
     // A member sends no progress for a watch whose start revision is in the future.
-    while ([...watches.values()].some(({ from }) => from > plain.revision)) await change();
+    while ([...watches.values()].some(({ from }) => from > model.revision)) await change();
     for (const watchId of watches.keys()) {
-      if (draw(4) === 0) stream.send({ cancelRequest: { watchId } });
+      if (randomBelow(4) === 0) stream.send({ cancelRequest: { watchId } });
     }
-    const asking = setInterval(() => stream.send({ progressRequest: {} }), 5).unref();
-    await until(({ watchId, header }) => watchId < 0 && header?.revision === plain.revision);
-    clearInterval(asking);
+    const progressTimer = setInterval(() => stream.send({ progressRequest: {} }), 5).unref();
+    await until(({ watchId, header }) => watchId < 0 && header?.revision === model.revision);
+    clearInterval(progressTimer);
     for (const ID of [...[...leases.keys()].slice(-3), 1n]) await checkLease(ID);
     await expect('lease/leases', {}, { leases: Array.from(leases.keys(), (ID) => ({ ID })) });
-    compactRevision += 1 + draw(plain.revision - compactRevision);
-    await expect('kv/compaction', { revision: compactRevision, physical: isDrawn() }, {});
+    compactRevision += 1 + randomBelow(model.revision - compactRevision);
+    await expect('kv/compaction', { revision: compactRevision, physical: randomBoolean() }, {});
   }
   for (const watch of watches.values()) {
     if (watch.request.progressNotify) await until(() => watch.isIdle);
@@ -224,10 +224,10 @@ test('users, roles and permissions read back as they were set', async () => {
   const users = new Map<string, Set<string>>();
   const roles = new Map<string, Map<string, PermissionMessage>>();
   for (let step = 0; step < 120; step++) {
-    const [name, role] = [`u${draw(2)}`, `r${draw(2)}`];
+    const [name, role] = [`u${randomBelow(2)}`, `r${randomBelow(2)}`];
     const [user, perms] = [users.get(name), roles.get(role)];
-    const { key, rangeEnd } = drawKeys();
-    const [keys, perm] = [key + rangeEnd, { permType: draw(3), key, range_end: rangeEnd }];
+    const { key, rangeEnd } = randomKeyRange();
+    const [keys, perm] = [key + rangeEnd, { permType: randomBelow(3), key, range_end: rangeEnd }];
     const options = { noPassword: true };
     const deleteRole = (): void => {
       for (const granted of users.values()) granted.delete(role);
@@ -243,13 +243,13 @@ test('users, roles and permissions read back as they were set', async () => {
       ['role/grant', { name: role, perm }, perms, () => perms?.set(keys, perm)],
       ['role/revoke', { role, key, rangeEnd }, perms?.has(keys), () => perms?.delete(keys)],
     ] as const;
-    const [path, request, isPossible, change] = changes[draw(8)] ?? changes[0];
+    const [path, request, isPossible, change] = changes[randomBelow(8)] ?? changes[0];
     if (!isPossible) continue;
     change();
     await expect(`auth/${path}`, request, {});
     if (step % 5 > 0) continue;
-    const ofNoKey = call('auth/role/grant', { name: role, perm: { ...perm, key: '' } });
-    await assert.rejects(ofNoKey, /invalid auth management/);
+    const grantWithoutKey = call('auth/role/grant', { name: role, perm: { ...perm, key: '' } });
+    await assert.rejects(grantWithoutKey, /invalid auth management/);
     await expect('auth/user/list', {}, { users: [...users.keys()].sort() });
     await expect('auth/role/list', {}, { roles: [...roles.keys()].sort() });
     for (const [name, granted] of users) {
@@ -267,7 +267,7 @@ test('the first client to win an election or lock holds it until its key is dele
   const observer = open<LeaderResponse>('election/observe', { name });
   const winners = new Set<bigint>();
   const enter = (lease: bigint) => {
-    const path = isDrawn() ? 'lock/lock' : 'election/campaign';
+    const path = randomBoolean() ? 'lock/lock' : 'election/campaign';
     const { next, end, cancel } = open<CampaignResponse>(path, { name, lease });
     end();
     const won = next();
@@ -276,12 +276,12 @@ test('the first client to win an election or lock holds it until its key is dele
   };
   const queue: ReturnType<typeof enter>[] = [];
   for (let lease = 1n; lease < 32n; lease++) {
-    const at = queue.length === 0 || isDrawn() ? queue.length : draw(queue.length);
+    const at = queue.length === 0 || randomBoolean() ? queue.length : randomBelow(queue.length);
     const [gone] = queue.splice(at, 1);
     if (gone === undefined) {
       await call('lease/grant', { ID: lease, TTL: 1000 });
       queue.push(enter(lease));
-    } else if (isDrawn()) await call('lease/revoke', { ID: gone.lease });
+    } else if (randomBoolean()) await call('lease/revoke', { ID: gone.lease });
     else if (at > 0) gone.cancel();
     else {
       const { leader } = await gone.won;
@@ -296,15 +296,15 @@ test('the first client to win an election or lock holds it until its key is dele
     assert.ok(queue.slice(1).every((candidate) => !winners.has(candidate.lease)));
     if (at > 0) continue;
     const [first] = queue;
-    const asked = call<LeaderResponse>('election/leader', { name });
-    if (first === undefined) await assert.rejects(asked, /election: no leader/);
+    const leaderCall = call<LeaderResponse>('election/leader', { name });
+    if (first === undefined) await assert.rejects(leaderCall, /election: no leader/);
     else {
       const { leader } = await first.won;
       const { kv } = await observer.next();
-      assert.deepEqual([kv?.key, kv?.lease, (await asked).kv], [first.key, first.lease, kv]);
+      assert.deepEqual([kv?.key, kv?.lease, (await leaderCall).kv], [first.key, first.lease, kv]);
       if (leader === undefined) continue;
       const again = { name, lease: first.lease, value: 'here' };
-      if (isDrawn()) await call('election/proclaim', { leader, value: 'here' });
+      if (randomBoolean()) await call('election/proclaim', { leader, value: 'here' });
       else
         assert.deepEqual((await call<CampaignResponse>('election/campaign', again)).leader, leader);
       assert.equal((await observer.next()).kv?.value, 'here');
@@ -365,8 +365,8 @@ test('when the leader is lost, only the streams that require a leader are ended'
 test('without a leader, calls with require-leader metadata are rejected, even if they could be served locally', async () => {
   const options = { metadata: ['hasleader', 'true'] };
   for (const path of ['KV/Put', 'Maintenance/Status', 'Auth/Authenticate']) {
-    const answer = clients[0]?.unary(`/etcdserverpb.${path}`, Buffer.alloc(0), options);
-    await assert.rejects(async () => answer, { code: 14, message: 'etcdserver: no leader' });
+    const result = clients[0]?.unary(`/etcdserverpb.${path}`, Buffer.alloc(0), options);
+    await assert.rejects(async () => result, { code: 14, message: 'etcdserver: no leader' });
   }
   const headers = { 'Grpc-Metadata-Hasleader': 'true' };
   const url = `http://127.0.0.1:${members.ports[0]}/v3/maintenance/status`;

@@ -23,25 +23,25 @@ function open(session: ClientHttp2Session, path: string, request: Uint8Array): C
 /** Resolves to `ok`, or to the text of the error. */
 async function outcomeOf(stream: ClientHttp2Stream): Promise<string> {
   let outcome = 'no status';
-  const note = (fields: Record<string, unknown>): void => {
+  const recordStatus = (fields: Record<string, unknown>): void => {
     if ('grpc-status' in fields) outcome = String(fields['grpc-message'] ?? 'ok');
   };
-  await once(stream.on('response', note).on('trailers', note).resume(), 'close');
+  await once(stream.on('response', recordStatus).on('trailers', recordStatus).resume(), 'close');
   return outcome;
 }
 
 const kv = (name: string): string => `/etcdserverpb.KV/${name}`;
-const below = (prefix: string) => ({ key: `${prefix}/`, rangeEnd: `${prefix}0` });
+const prefixRange = (prefix: string) => ({ key: `${prefix}/`, rangeEnd: `${prefix}0` });
 
 const ranges: Record<string, Partial<api.RangeRequest>> = {
   'one key': { key: 'small/1' },
   'one long value': { key: 'long' },
   'an earlier version': { key: 'small/1', revision: 2 },
-  'a few hundred keys': below('small'),
-  'a page': { ...below('large'), limit: 2 },
-  'a page of an earlier revision': { ...below('large'), limit: 2, revision: 20 },
-  'a count': { ...below('large'), countOnly: true },
-  'only keys': { ...below('large'), keysOnly: true },
+  'a few hundred keys': prefixRange('small'),
+  'a page': { ...prefixRange('large'), limit: 2 },
+  'a page of an earlier revision': { ...prefixRange('large'), limit: 2, revision: 20 },
+  'a count': { ...prefixRange('large'), countOnly: true },
+  'only keys': { ...prefixRange('large'), keysOnly: true },
 };
 
 const newest = { limit: 1, sortTarget: sortTargets.mod, sortOrder: sortOrders.descend };
@@ -55,11 +55,11 @@ const smallCalls: readonly (readonly [name: string, path: string, request: Uint8
     [`RangeStream of ${name}`, kv('RangeStream'), api.rangeRequest.encode(requestRange)] as const,
     [`Txn of ${name}`, kv('Txn'), txnOf({ requestRange })] as const,
   ]),
-  ['the newest key', kv('Range'), api.rangeRequest.encode({ ...below('large'), ...newest })],
+  ['the newest key', kv('Range'), api.rangeRequest.encode({ ...prefixRange('large'), ...newest })],
   [
     'a deletion with prevKv',
     kv('DeleteRange'),
-    api.deleteRangeRequest.encode({ ...below('none'), prevKv: true }),
+    api.deleteRangeRequest.encode({ ...prefixRange('none'), prevKv: true }),
   ],
   [
     'the keys of a lease',
@@ -93,7 +93,7 @@ test('a small read does not wait behind ten large range reads', async (t) => {
   const shared = sessionOf();
   await fill(shared);
   const list = (session: ClientHttp2Session, name: string, limit = 0): ClientHttp2Stream => {
-    const request = api.rangeRequest.encode({ ...below('large'), limit });
+    const request = api.rangeRequest.encode({ ...prefixRange('large'), limit });
     const stream = open(session, kv(name), request);
     const reading = setInterval(() => stream.read(), 200);
     t.after(() => clearInterval(reading));
@@ -102,10 +102,10 @@ test('a small read does not wait behind ten large range reads', async (t) => {
   // These two large reads use up their connection's share of response memory.
   await once(list(shared, 'Range', 100), 'response');
   await once(list(shared, 'RangeStream'), 'response');
-  let begun = 0;
+  let started = 0;
   await new Promise<void>((resolve) => {
     for (let at = 0; at < 8; at++) {
-      list(sessionOf(), 'RangeStream').on('response', () => ++begun === 3 && resolve());
+      list(sessionOf(), 'RangeStream').on('response', () => ++started === 3 && resolve());
     }
   });
 

@@ -26,7 +26,7 @@ import { createHub, notifyHub, turn } from '../watching-client.ts';
 const call = { timeoutMs: 1000, fail: (error: object) => assert.fail(String(error)) };
 
 /** A member that applies its leader's entries and serves reads only when `catchUp` is called. */
-class LateMember {
+class LaggingMember {
   readonly machine: StoreMachine = new StoreMachine(keyspaceInMemory, null, (event) =>
     notifyHub(this.hub, this.machine, event),
   );
@@ -82,43 +82,43 @@ class LateMember {
 }
 
 test('a serializable read waits until acknowledged writes are applied, unless the leader is lost', async () => {
-  const late = new LateMember();
-  const { member } = late;
-  await late.put('1');
+  const lagging = new LaggingMember();
+  const { member } = lagging;
+  await lagging.put('1');
   const reads: string[] = [];
   member.queryOwnWrites(() => reads.push('first'), 1000);
   assert.equal(reads.length, 0);
-  late.catchUp();
+  lagging.catchUp();
   assert.deepEqual(reads, ['first']);
-  await late.put('2');
+  await lagging.put('2');
   member.queryOwnWrites(() => reads.push('second'), 1000);
   member.setLeader(null, 1);
   assert.deepEqual(reads, ['first', 'second']);
-  late.catchUp();
+  lagging.catchUp();
   assert.deepEqual(reads, ['first', 'second'], 'each read must run only once');
 });
 
 test('a serializable read fails if an acknowledged write is not applied in time', async () => {
-  const late = new LateMember();
-  await late.put('1');
+  const lagging = new LaggingMember();
+  await lagging.put('1');
   const ends: string[] = [];
-  late.member.queryOwnWrites(
+  lagging.member.queryOwnWrites(
     () => ends.push('read'),
     1000,
     ({ message }) => ends.push(message),
   );
-  late.timeOut();
+  lagging.timeOut();
   await turn();
-  late.catchUp();
+  lagging.catchUp();
   assert.deepEqual(ends, ['etcdserver: request timed out']);
 });
 
 test('a new watch and its progress responses account for writes that are acknowledged but not yet applied locally', async () => {
-  const late = new LateMember();
-  const { hub } = late;
+  const lagging = new LaggingMember();
+  const { hub } = lagging;
   const clock = { ...realClock, every: () => () => {} };
   const options = { hub, clock, maxFragmentBytes: 1e6, progressIntervalMs: 1000 };
-  const [method] = Object.values(watchService(late.member, options));
+  const [method] = Object.values(watchService(lagging.member, options));
   assert.equal(method?.kind, 'stream');
   const seen: string[] = [];
   const stream = {
@@ -130,37 +130,40 @@ test('a new watch and its progress responses account for writes that are acknowl
       seen.push([header?.revision, ...events.map(({ kv }) => kv?.value)].join(' '));
     },
   };
-  await late.put('earlier');
+  await lagging.put('earlier');
   const createRequest = watchCreateRequest.create({ key: 'k' });
   const receiver = method.handle(stream as unknown as StreamCall);
   receiver.onMessage(Buffer.from(watchRequest.encode({ createRequest })));
-  late.catchUp();
+  lagging.catchUp();
   await turn();
-  await late.put('later');
+  await lagging.put('later');
   receiver.onMessage(Buffer.from(watchRequest.encode({ progressRequest: {} })));
-  late.catchUp();
+  lagging.catchUp();
   await turn();
   assert.deepEqual(seen, ['2', '3 later', '3']);
 });
 
 test('calls need no authentication as soon as `auth disable` is acknowledged', async () => {
-  const late = new LateMember();
-  await late.changeAccess('UserAdd', userAddRequest.encode({ name: root }));
-  await late.changeAccess('UserGrantRole', userGrantRoleRequest.encode({ user: root, role: root }));
-  await late.changeAccess('AuthEnable');
-  late.catchUp();
-  await late.changeAccess('AuthDisable', undefined, { user: root, since: null });
-  let answered = 0;
+  const lagging = new LaggingMember();
+  await lagging.changeAccess('UserAdd', userAddRequest.encode({ name: root }));
+  await lagging.changeAccess(
+    'UserGrantRole',
+    userGrantRoleRequest.encode({ user: root, role: root }),
+  );
+  await lagging.changeAccess('AuthEnable');
+  lagging.catchUp();
+  await lagging.changeAccess('AuthDisable', undefined, { user: root, since: null });
+  let handled = 0;
   const method = withAuthentication(
-    { '/Range': { kind: 'unary', handle: () => answered++ } },
+    { '/Range': { kind: 'unary', handle: () => handled++ } },
     {
-      member: late.member,
+      member: lagging.member,
       tokens: new Tokens(realClock, 1000),
       signedTokens: null,
     },
   ).get('/Range');
   assert.equal(method?.kind, 'unary');
   method.handle(Buffer.of(), { ...call, metadata: () => undefined } as unknown as UnaryCall);
-  late.catchUp();
-  assert.equal(answered, 1);
+  lagging.catchUp();
+  assert.equal(handled, 1);
 });

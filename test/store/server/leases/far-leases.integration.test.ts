@@ -6,11 +6,11 @@ import type { Machine } from '../../../../src/lab/simulate/store/machine.ts';
 import { lockRequest, lockResponse } from '../../../../src/store/api/concurrency.ts';
 import { putRequest, putResponse } from '../../../../src/store/api/kv.ts';
 import * as api from '../../../../src/store/api/lease.ts';
-import { FarCluster, memberAt } from '../far-cluster.ts';
+import { memberAt, WanCluster } from '../far-cluster.ts';
 
 const keepAlive = 'Lease/LeaseKeepAlive';
 
-const grant = (cluster: FarCluster, at: Machine, TTL: number) =>
+const grant = (cluster: WanCluster, at: Machine, TTL: number) =>
   cluster.call(
     7000,
     at,
@@ -19,12 +19,12 @@ const grant = (cluster: FarCluster, at: Machine, TTL: number) =>
     api.leaseGrantResponse,
   );
 
-async function renew(cluster: FarCluster, at: Machine, ID: bigint, ms: number): Promise<number> {
+async function renew(cluster: WanCluster, at: Machine, ID: bigint, ms: number): Promise<number> {
   const request = api.leaseRequest.encode({ ID });
   return (await cluster.call(ms, at, keepAlive, request, api.leaseKeepAliveResponse)).TTL;
 }
 
-function timeToLive(cluster: FarCluster, at: Machine, ID: bigint, ms: number) {
+function timeToLive(cluster: WanCluster, at: Machine, ID: bigint, ms: number) {
   const request = api.leaseTimeToLiveRequest.encode({ ID });
   return cluster.call(ms, at, 'Lease/LeaseTimeToLive', request, api.leaseTimeToLiveResponse);
 }
@@ -36,7 +36,7 @@ for (const [size, roundTrips] of [
   [5, 2],
 ] as const) {
   test(`in a high-latency cluster of ${size}, a follower renews a lease in ${roundTrips} × 600 ms`, async () => {
-    const cluster = await FarCluster.found({ size, linkOf: () => ({ roundTripMs: 600 }) });
+    const cluster = await WanCluster.bootstrap({ size, linkOf: () => ({ roundTripMs: 600 }) });
     const [leader, follower] = cluster.byRole;
     const { ID, TTL } = await grant(cluster, follower, 2);
     assert.equal(TTL, 3);
@@ -48,7 +48,7 @@ for (const [size, roundTrips] of [
 }
 
 test('a lease renewal succeeds even if reaching a quorum takes over a second', async () => {
-  const cluster = await FarCluster.found({ size: 5, linkOf: () => ({ roundTripMs: 1200 }) });
+  const cluster = await WanCluster.bootstrap({ size: 5, linkOf: () => ({ roundTripMs: 1200 }) });
   const [leader, follower] = cluster.byRole;
   const { ID } = await grant(cluster, leader, 600);
   assert.equal(await renew(cluster, follower, ID, 2500), 600);
@@ -58,45 +58,45 @@ test('a lease renewal succeeds even if reaching a quorum takes over a second', a
 for (const size of [3, 5]) {
   test(`in a cluster of ${size} on slow, lossy links, a lock is held as long as it is renewed`, async () => {
     const linkOf = () => ({ roundTripMs: 600, bitsPerSecond: 1e6, loss: 0.02 });
-    const cluster = await FarCluster.found({ size, linkOf });
+    const cluster = await WanCluster.bootstrap({ size, linkOf });
     const [leader, follower] = cluster.byRole;
     const lock = (at: Machine, lease: bigint): Promise<Buffer> =>
       cluster.begin(at, '/v3lockpb.Lock/Lock', lockRequest.encode({ name: 'it', lease }));
     const { ID, TTL } = await grant(cluster, follower, 2);
-    const answers: Promise<Buffer>[] = [];
+    const responses: Promise<Buffer>[] = [];
     let renewedMs = 0;
     const stopRenewing = cluster.world.clock.every((1000 * TTL) / 3, () => {
       renewedMs = cluster.nowMs;
-      answers.push(cluster.begin(follower, keepAlive, api.leaseRequest.encode({ ID })));
+      responses.push(cluster.begin(follower, keepAlive, api.leaseRequest.encode({ ID })));
     });
     await cluster.within(7000, lock(follower, ID));
     const next = lock(leader, 0n).then(
-      (answer) => [lockResponse.decode(answer), cluster.nowMs] as const,
+      (response) => [lockResponse.decode(response), cluster.nowMs] as const,
     );
-    await cluster.pass(60_000);
+    await cluster.advance(60_000);
     stopRenewing();
     const [, takenMs] = await cluster.within(10_000, next);
     assert.ok(takenMs >= renewedMs + 1000 * TTL);
-    for (const answer of answers)
-      assert.equal(api.leaseKeepAliveResponse.decode(await answer).TTL, TTL);
+    for (const response of responses)
+      assert.equal(api.leaseKeepAliveResponse.decode(await response).TTL, TTL);
   });
 }
 
 test('lease renewals do not wait behind large log entries, but return a shorter TTL for a long lease meanwhile', async () => {
-  const cluster = await FarCluster.found({ size: 3, linkOf: () => ({ bitsPerSecond: 1e6 }) });
+  const cluster = await WanCluster.bootstrap({ size: 3, linkOf: () => ({ bitsPerSecond: 1e6 }) });
   const [leader, follower] = cluster.byRole;
   const [short, long] = [await grant(cluster, leader, 5), await grant(cluster, leader, 600)];
   const put = cluster.begin(leader, 'KV/Put', largePut);
-  await cluster.pass(500);
+  await cluster.advance(500);
   for (const at of [leader, follower]) assert.equal(await renew(cluster, at, short.ID, 300), 5);
   assert.equal(await renew(cluster, follower, long.ID, 1300), 60);
   await cluster.within(10_000, put);
-  await cluster.pass(100);
+  await cluster.advance(100);
   assert.equal(await renew(cluster, follower, long.ID, 300), 600);
 });
 
 test('a follower that is behind renews a lease that it does not know yet, and reports its TTL', async () => {
-  const cluster = await FarCluster.found({
+  const cluster = await WanCluster.bootstrap({
     size: 3,
     flags: ['--preferred-leader=n1'],
     linkOf: (...ends) => (ends.join().includes('n3') ? { bitsPerSecond: 1e6 } : {}),
@@ -115,7 +115,7 @@ test('a follower that is behind renews a lease that it does not know yet, and re
 });
 
 test('a partitioned leader renews no leases, and a follower retries with the next leader', async () => {
-  const cluster = await FarCluster.found({ size: 3, linkOf: () => ({ roundTripMs: 100 }) });
+  const cluster = await WanCluster.bootstrap({ size: 3, linkOf: () => ({ roundTripMs: 100 }) });
   const [leader, follower] = cluster.byRole;
   const { ID } = await grant(cluster, leader, 5);
   cluster.hosts.partition([leader.address]);
@@ -129,6 +129,6 @@ test('a partitioned leader renews no leases, and a follower retries with the nex
 
 test("with etcd's timer flags, the minimum lease TTL matches etcd's", async () => {
   const flags = ['--heartbeat-interval=500', '--election-timeout=5000'];
-  const cluster = await FarCluster.found({ size: 3, flags, linkOf: () => ({}) });
+  const cluster = await WanCluster.bootstrap({ size: 3, flags, linkOf: () => ({}) });
   assert.equal((await grant(cluster, cluster.byRole[1], 1)).TTL, 8);
 });

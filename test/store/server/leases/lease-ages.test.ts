@@ -17,7 +17,7 @@ import { defaultThresholds } from '../../../../src/store/tuning/thresholds.ts';
 import { integrationTest } from '../../../support/tiers.ts';
 import { keyspaceInMemory } from '../../mvcc/in-memory.ts';
 
-interface Running {
+interface RunningMember {
   readonly keyspace: Keyspace;
   readonly timers: TimerScope;
   readonly leaseClock: LeaseClock;
@@ -29,7 +29,7 @@ const names = ['a', 'b', 'c'];
 /** Three members that apply each command at once. */
 class Cluster {
   readonly #clock = new VirtualClock();
-  readonly #members = new Map<string, Running>();
+  readonly #members = new Map<string, RunningMember>();
   #term = 0;
   #leader: string | null = null;
   /** Whether the leader emulates an older version, which writes no renewals to the log. */
@@ -77,9 +77,9 @@ class Cluster {
     } as unknown as Member;
     const sendToPeer = (to: string, bytes: Uint8Array): void => {
       // Emulate an older version, which sends no term: in protobuf, the last value of field 6 wins.
-      const isAnswer = node === this.#leader;
+      const isResponse = node === this.#leader;
       const sent =
-        this.#isEarlierVersion && isAnswer
+        this.#isEarlierVersion && isResponse
           ? Buffer.concat([bytes, Uint8Array.of(6 * 8, 0)])
           : bytes;
       this.#members.get(to)?.times.receive(node, sent);
@@ -118,11 +118,11 @@ class Cluster {
   /** Renews a lease, and resolves to the TTL in the response, in seconds. */
   async renew(id: bigint): Promise<number> {
     let promised = 0;
-    const answer = ({ seconds }: LeaseTime): void => {
+    const onResponse = ({ seconds }: LeaseTime): void => {
       promised = seconds;
     };
-    this.#members.get('a')?.times.ask(true, id, answer, () => {});
-    await this.pass(0);
+    this.#members.get('a')?.times.ask(true, id, onResponse, () => {});
+    await this.advanceSeconds(0);
     await setImmediate();
     return promised;
   }
@@ -131,7 +131,7 @@ class Cluster {
     return this.#members.get('a')?.keyspace.leases.get(id) !== undefined;
   }
 
-  async pass(seconds: number): Promise<void> {
+  async advanceSeconds(seconds: number): Promise<void> {
     await this.#clock.advance(1000 * seconds);
   }
 }
@@ -142,7 +142,7 @@ test('a long lease expires even if leaders change more often than its TTL', asyn
   cluster.grant(1n, 600);
   for (let round = 1; cluster.has(1n) && round < 20; round++) {
     await cluster.elect(names[round % 3] ?? null);
-    await cluster.pass(70);
+    await cluster.advanceSeconds(70);
   }
   assert.equal(cluster.nowMs, 700_000);
 });
@@ -154,9 +154,9 @@ test('a long lease expires despite rolling restarts', async () => {
   for (let round = 1; cluster.has(1n) && round < 30; round++) {
     const name = names[round % 3] ?? '';
     cluster.restart(name);
-    await cluster.pass(1);
+    await cluster.advanceSeconds(1);
     await cluster.elect(name);
-    await cluster.pass(199);
+    await cluster.advanceSeconds(199);
   }
   assert.equal(cluster.nowMs, 800_000);
 });
@@ -166,9 +166,9 @@ test("time without a leader does not count towards a lease's TTL", async () => {
   await cluster.elect('a');
   cluster.grant(1n, 200);
   await cluster.elect(null);
-  await cluster.pass(300);
+  await cluster.advanceSeconds(300);
   await cluster.elect('b');
-  await cluster.pass(200);
+  await cluster.advanceSeconds(200);
   assert.ok(cluster.has(1n));
 });
 
@@ -180,7 +180,7 @@ test('renewals of short leases are not written to the log, and those of long one
   cluster.commandCount = 0;
   for (let second = 0; second < 60; second++) {
     assert.deepEqual([await cluster.renew(1n), await cluster.renew(2n)], [60, 61]);
-    await cluster.pass(1);
+    await cluster.advanceSeconds(1);
   }
   assert.equal(cluster.commandCount, 2);
 });
@@ -190,22 +190,22 @@ integrationTest(
   async () => {
     for (let seed = 1; seed <= 5; seed++) {
       const random = createRandom(seed);
-      const draw = (below: number): number => nextInteger(random, 0, below);
+      const randomBelow = (below: number): number => nextInteger(random, 0, below);
       const cluster = new Cluster();
       await cluster.elect('a');
       const promised = new Map<bigint, number>();
       for (let step = 1; step < 150; step++) {
-        const [kind, name = ''] = [draw(30), names[draw(3)]];
+        const [kind, name = ''] = [randomBelow(30), names[randomBelow(3)]];
         if (kind === 0) cluster.restart(name);
-        if (kind < 3) await cluster.elect(names[draw(3)] ?? null, draw(4) === 0);
-        const ttl = 50 + draw(200);
+        if (kind < 3) await cluster.elect(names[randomBelow(3)] ?? null, randomBelow(4) === 0);
+        const ttl = 50 + randomBelow(200);
         cluster.grant(BigInt(step), ttl);
         promised.set(BigInt(step), cluster.nowMs + 1000 * ttl);
         for (const id of promised.keys()) {
-          const renewed = draw(15) === 0 ? await cluster.renew(id) : 0;
+          const renewed = randomBelow(15) === 0 ? await cluster.renew(id) : 0;
           if (renewed > 0) promised.set(id, cluster.nowMs + 1000 * renewed);
         }
-        await cluster.pass(draw(20));
+        await cluster.advanceSeconds(randomBelow(20));
         for (const [id, untilMs] of promised) {
           if (cluster.has(id)) continue;
           assert.ok(cluster.nowMs >= untilMs, `seed ${seed}: lease ${id} expired early`);

@@ -17,7 +17,7 @@ import { countRetained } from '../../../support/retained.ts';
 import { keyspaceInMemory } from '../../mvcc/in-memory.ts';
 import { countIn, putOf } from '../../mvcc/requests.ts';
 
-function start(isAnswering: () => boolean | Promise<boolean> = () => true, roundTripMs = 0) {
+function start(canCommit: () => boolean | Promise<boolean> = () => true, roundTripMs = 0) {
   const clock = new VirtualClock();
   const machine = new StoreMachine(keyspaceInMemory, null, (event) => {
     if (event.kind === 'leaseEnded') leaseClock.ended(event.lease);
@@ -36,7 +36,7 @@ function start(isAnswering: () => boolean | Promise<boolean> = () => true, round
     allowanceMs: () => 1000,
     roundTripMs: () => roundTripMs,
     async submit({ term, ids }) {
-      if (!(await isAnswering())) return false;
+      if (!(await canCommit())) return false;
       expire(term, ids);
       commands.push(ids.length);
       return true;
@@ -119,38 +119,38 @@ test('ten thousand leases expire within ten seconds, even if each command is slo
 test('in random schedules, each lease lasts for its promised TTL and eventually expires', async () => {
   for (let seed = 1; seed <= 20; seed++) {
     const random = createRandom(seed);
-    const draw = (below: number): number => nextInteger(random, 0, below);
-    let isAnswering = true;
+    const randomBelow = (below: number): number => nextInteger(random, 0, below);
+    let canCommit = true;
     const { clock, keyspace, leaseClock, grant } = start(async () => {
-      await new Promise<void>((resolve) => void clock.after(draw(200), resolve));
-      return isAnswering;
+      await new Promise<void>((resolve) => void clock.after(randomBelow(200), resolve));
+      return canCommit;
     });
     /** The earliest time at which each lease may expire. */
     const promised = new Map<bigint, number>();
     for (let step = 1; step < 300; step++) {
-      const kind = draw(10);
-      if (kind === 0) isAnswering = !isAnswering;
+      const kind = randomBelow(10);
+      if (kind === 0) canCommit = !canCommit;
       // Between two terms, another member may lead.
       if (kind === 1) leaseClock.lead(leaseClock.isCounting ? null : step);
       // Sometimes use more leases than one expiry command can hold.
       const ids = Array.from({ length: kind === 2 ? 150 : 1 }, (_, at) => BigInt(1000 * step + at));
-      const ttl = 2 + draw(8);
+      const ttl = 2 + randomBelow(8);
       for (const id of ids) {
         grant(id, ttl);
         promised.set(id, clock.now() + 1000 * ttl);
       }
       for (const id of promised.keys()) {
-        const renewed = draw(20) === 0 && leaseClock.isCounting ? leaseClock.renew(id) : 0;
+        const renewed = randomBelow(20) === 0 && leaseClock.isCounting ? leaseClock.renew(id) : 0;
         if (renewed > 0) promised.set(id, clock.now() + 1000 * renewed);
       }
-      await clock.advance(draw(500));
+      await clock.advance(randomBelow(500));
       for (const [id, untilMs] of promised) {
         if (keyspace.leases.get(id) !== undefined) continue;
         assert.ok(clock.now() >= untilMs, `seed ${seed}: lease ${id} expired early`);
         promised.delete(id);
       }
     }
-    isAnswering = true;
+    canCommit = true;
     if (!leaseClock.isCounting) leaseClock.lead(1000);
     await clock.advance(15_000);
     assert.equal(keyspace.leases.size, 0, `seed ${seed}`);
@@ -190,30 +190,30 @@ test("time during which the leader is stalled does not count towards a lease's T
 });
 
 test('lease expiries are postponed, but not lost, while commands fail', async () => {
-  let isAnswering = true;
-  const { clock, keyspace, leaseClock, grant } = start(() => isAnswering);
+  let canCommit = true;
+  const { clock, keyspace, leaseClock, grant } = start(() => canCommit);
   leaseClock.lead(1);
   await clock.advance(10);
   grant(1n, 2);
-  isAnswering = false;
+  canCommit = false;
   await clock.advance(10_000);
   assert.equal(keyspace.leases.size, 1);
-  isAnswering = true;
+  canCommit = true;
   await clock.advance(500);
   assert.equal(keyspace.leases.size, 0);
 });
 
 test('a lease cannot be renewed once its expiry has been proposed', async () => {
-  let isAnswering = true;
-  const { clock, keyspace, leaseClock, grant } = start(() => isAnswering);
+  let canCommit = true;
+  const { clock, keyspace, leaseClock, grant } = start(() => canCommit);
   leaseClock.lead(1);
   await clock.advance(10);
   grant(1n, 2);
-  isAnswering = false;
+  canCommit = false;
   await clock.advance(2500);
   // The failed expiry command may still be applied, so the lease exists but cannot be renewed.
   assert.deepEqual([keyspace.leases.size, leaseClock.renew(1n)], [1, 0]);
-  isAnswering = true;
+  canCommit = true;
   await clock.advance(500);
   assert.equal(keyspace.leases.size, 0);
 });
@@ -246,16 +246,16 @@ test("a lease that reuses an earlier lease's ID gets its own deadline", async ()
 });
 
 test('a lease that is revoked and granted again during a mass expiry does not expire with the others', async () => {
-  let asked = 0;
+  let submissions = 0;
   const { clock, keyspace, leaseClock, grant, revoke } = start(async () => {
-    asked++;
+    submissions++;
     await new Promise<void>((resolve) => void clock.after(100, resolve));
     return true;
   });
   leaseClock.lead(1);
   await clock.advance(500);
   for (let id = 1n; id <= 101n; id++) grant(id, 2);
-  while (asked === 1) await clock.advance(10);
+  while (submissions === 1) await clock.advance(10);
   revoke(101n);
   grant(101n, 8);
   await clock.advance(5000);

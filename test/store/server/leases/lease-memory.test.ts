@@ -9,8 +9,10 @@ import { putOf } from '../../mvcc/requests.ts';
 
 test('new leases and leased keys are rejected above the memory limit, until some leases end', () => {
   const keyspace = keyspaceInMemory();
-  const noted: string[] = [];
-  const check = leaseMemoryCheck(() => keyspace.leases, 2000, { note: (key) => noted.push(key) });
+  const problemKeys: string[] = [];
+  const check = leaseMemoryCheck(() => keyspace.leases, 2000, {
+    note: (key) => problemKeys.push(key),
+  });
   const put = (key: string, lease: bigint): unknown =>
     runSync(keyspace.put({ ...putOf(key, ''), lease }));
   for (const id of [1n, 2n]) keyspace.leases.grant(id, 60);
@@ -18,7 +20,7 @@ test('new leases and leased keys are rejected above the memory limit, until some
   check();
   put('b'.repeat(600), 2n);
   assert.throws(check, { code: 8, message: /too many leases/ });
-  assert.deepEqual(noted, ['leases']);
+  assert.deepEqual(problemKeys, ['leases']);
   runSync(keyspace.revoke(1n));
   check();
   runSync(keyspace.revoke(2n));

@@ -23,8 +23,10 @@ test('a Lock call that is cancelled immediately does not acquire the lock', asyn
   const call = client.stream('/v3lockpb.Lock/Lock', {}, { onMessage() {}, onEnd() {} });
   call.send(request(first));
   call.cancel();
-  const answer = await client.unary('/v3lockpb.Lock/Lock', request(second), { timeoutMs: 60_000 });
-  assert.equal(lockResponse.decode(answer).key, 'work/2');
+  const response = await client.unary('/v3lockpb.Lock/Lock', request(second), {
+    timeoutMs: 60_000,
+  });
+  assert.equal(lockResponse.decode(response).key, 'work/2');
   client.close();
 });
 
@@ -74,12 +76,12 @@ test('a waiting Lock call fails when its lease ends, and a cancelled one leaks n
   }
   await call('v3lockpb.Lock/Lock', request(1n));
   const waiting = assert.rejects(call('v3lockpb.Lock/Lock', request(2n)), /session is expired/);
-  const impatient = client.stream('/v3lockpb.Lock/Lock', {}, { onMessage() {}, onEnd() {} });
-  impatient.send(request(0n));
+  const cancelledCall = client.stream('/v3lockpb.Lock/Lock', {}, { onMessage() {}, onEnd() {} });
+  cancelledCall.send(request(0n));
   await untilKeys(3);
   await call('etcdserverpb.Lease/LeaseRevoke', leaseRequest.encode({ ID: 2n }));
   await waiting;
-  impatient.cancel();
+  cancelledCall.cancel();
   await untilKeys(1);
   assert.deepEqual((await post(ports[0], 'lease/leases', {})).body['leases'], [{ ID: '1' }]);
   assert.match(

@@ -45,9 +45,9 @@ test('only corruption errors recommend destructive steps', () => {
   for (const problem of ['inUse', 'newerFormat', 'otherNode', 'unsuitable', 'failed'] as const) {
     assert.doesNotMatch(new StoreRefusal(problem, 'data', 'it is so', 'data').message, destructive);
   }
-  const fault = new EngineFault('damaged', 'data/state/0000000001.table', 'it has changed');
-  assert.match(withAdvice(fault, 'data'), /wal verify/);
-  assert.match(`${failureOfHalt(fault.message, fault, 'data').text}`, /wal verify/);
+  const corruption = new EngineFault('damaged', 'data/state/0000000001.table', 'it has changed');
+  assert.match(withAdvice(corruption, 'data'), /wal verify/);
+  assert.match(`${failureOfHalt(corruption.message, corruption, 'data').text}`, /wal verify/);
 });
 
 test('a members.json that cannot be opened is not reported as corrupt', async (t) => {

@@ -20,7 +20,7 @@ after(() => fs.rmSync(directory, { recursive: true }));
 
 const flags = (...args: string[]) => parseMemberFlags(args, {});
 const textOf = (path: string): string => fs.readFileSync(path, 'utf8');
-const rotated = (json: string): string[] => [
+const rotationFlags = (json: string): string[] => [
   ...['--log-outputs=stderr,a.log', '--enable-log-rotation'],
   `--log-rotation-config-json=${json}`,
 ];
@@ -58,13 +58,17 @@ test('log outputs and levels accept the spellings of etcd 3.4 to 3.7', () => {
 });
 
 test("the log rotation settings match etcd's", () => {
-  assert.deepEqual(flags(...rotated('{"maxsize":0,"other":1}')).logRotation, defaults);
+  assert.deepEqual(flags(...rotationFlags('{"maxsize":0,"other":1}')).logRotation, defaults);
   const json = '{"MaxSize":1,"maxage":2,"maxbackups":3,"localtime":true,"compress":true}';
-  assert.deepEqual(Object.values(flags(...rotated(json)).logRotation ?? {}), [
+  assert.deepEqual(Object.values(flags(...rotationFlags(json)).logRotation ?? {}), [
     ...[1024 ** 2, 2 * 86_400_000, 3, true, true],
   ]);
   for (const wrong of ['{', '[]', '1', '{"maxsize":"1"}', '{"maxage":0.5}', '{"compress":1}']) {
-    assert.throws(() => flags(...rotated(wrong)), /--log-rotation-config-json must be/, wrong);
+    assert.throws(
+      () => flags(...rotationFlags(wrong)),
+      /--log-rotation-config-json must be/,
+      wrong,
+    );
   }
 });
 
@@ -81,8 +85,8 @@ test('a failing log file does not block other outputs, and later reports how man
   await assert.rejects(openLogOutputs(options, clock), /cannot open --log-outputs.*gone/);
   fs.mkdirSync(join(directory, 'gone'));
   const output = await openLogOutputs(options, clock);
-  const until = async (holds: () => boolean): Promise<void> => {
-    while (!holds()) await Promise.all([clock.advance(1000), setTimeout(1)]);
+  const until = async (condition: () => boolean): Promise<void> => {
+    while (!condition()) await Promise.all([clock.advance(1000), setTimeout(1)]);
   };
   fs.rmSync(join(directory, 'gone'), { recursive: true });
   const line = 'x'.repeat(maxBufferedBytes / 2 - 1);
@@ -121,33 +125,36 @@ test('a log file is rotated before it exceeds its size limit, without losing lin
 
 test('rotated log files are pruned by age and count and are compressed, and unrelated files are kept', async () => {
   const folder = fs.mkdtempSync(join(directory, 'tidy-'));
-  const ofDay = (day: number): string => `etcd-2026-01-0${day}T00-00-00.000.log`;
-  const others = ['etcd-2.log', 'etcd.log', `other-${ofDay(1)}`];
-  const earlier = [`${ofDay(1)}.gz`, ofDay(5), ofDay(6), `${ofDay(6)}.gz`];
+  const nameForDay = (day: number): string => `etcd-2026-01-0${day}T00-00-00.000.log`;
+  const others = ['etcd-2.log', 'etcd.log', `other-${nameForDay(1)}`];
+  const earlier = [`${nameForDay(1)}.gz`, nameForDay(5), nameForDay(6), `${nameForDay(6)}.gz`];
   for (const name of [...earlier, ...others]) fs.writeFileSync(join(folder, name), name);
   const path = join(folder, 'etcd.log');
   fs.chmodSync(path, 0o640);
   const rotation = { ...defaults, maxAgeMs: 3 * 86_400_000, maxBackups: 3, isCompressed: true };
   let day = 7;
   const rotator = new Rotator(path, rotation, () => Date.UTC(2026, 0, day));
-  const left = async (...days: number[]): Promise<void> => {
+  const assertKeptDays = async (...days: number[]): Promise<void> => {
     await rotator.cleanedUp;
-    const expected = [...days.map((kept) => `${ofDay(kept)}.gz`), ...others];
+    const expected = [...days.map((kept) => `${nameForDay(kept)}.gz`), ...others];
     assert.deepEqual(fs.readdirSync(folder).sort(), expected.sort());
   };
-  await left(5, 6);
-  assert.equal(String(gunzipSync(fs.readFileSync(join(folder, `${ofDay(6)}.gz`)))), ofDay(6));
+  await assertKeptDays(5, 6);
+  assert.equal(
+    String(gunzipSync(fs.readFileSync(join(folder, `${nameForDay(6)}.gz`)))),
+    nameForDay(6),
+  );
   await rotator.beforeGrowth(rotation.maxBytes + 1);
-  await left(5, 6, 7);
+  await assertKeptDays(5, 6, 7);
   day = 8;
   await rotator.beforeGrowth(rotation.maxBytes + 1);
-  await left(6, 7, 8);
+  await assertKeptDays(6, 7, 8);
   assert.equal(fs.statSync(path).mode & 0o777, 0o640);
 });
 
 test('a member flushes its last log line to the file, however it exits', async () => {
   const path = join(directory, 'member.log');
-  const members = await Members.probed(1, ['--log-outputs', `stderr,${path}`]);
+  const members = await Members.startWithProbe(1, ['--log-outputs', `stderr,${path}`]);
   members.probe(0, 'throw -').catch(() => {});
   await members.untilEnded(0);
   assert.match(textOf(path), /"fatal".*asked to throw -/);

@@ -9,13 +9,13 @@ import { maxBufferedBytes, Output } from '../../../../src/store/server/log/outpu
 function start(code: string) {
   const parts: Uint8Array[] = [];
   const retries: (() => void)[] = [];
-  const device = { room: 0, retries, text: () => Buffer.concat(parts).toString() };
+  const device = { freeBytes: 0, retries, text: () => Buffer.concat(parts).toString() };
   const output = new Output({
     write(bytes) {
-      if (device.room === 0) throw Object.assign(new Error(code), { code });
-      const part = bytes.subarray(0, device.room);
+      if (device.freeBytes === 0) throw Object.assign(new Error(code), { code });
+      const part = bytes.subarray(0, device.freeBytes);
       parts.push(part);
-      device.room -= part.length;
+      device.freeBytes -= part.length;
       return part.length;
     },
     later: (retry) => retries.push(retry),
@@ -30,7 +30,7 @@ test('log lines are buffered while the output fails, and are then written intact
   output.write('two');
   assert.equal(output.fault, 'the consumer of the log output has stopped reading');
   while (device.retries.length > 0) {
-    device.room = 1;
+    device.freeBytes = 1;
     device.retries.pop()?.();
   }
   assert.deepEqual([device.text(), output.fault], ['größer\ntwo\n', null]);
@@ -42,9 +42,9 @@ test('log lines beyond the buffer limit are dropped, and replaced by one line wi
   const kept = maxBufferedBytes / 1024;
   for (let at = 0; at < kept + 1000; at++) output.write(line);
   assert.equal(device.retries.length, 1);
-  device.room = 5000;
+  device.freeBytes = 5000;
   output.write('also lost');
-  device.room = Number.POSITIVE_INFINITY;
+  device.freeBytes = Number.POSITIVE_INFINITY;
   output.write('written');
   assert.equal(device.text(), `${`${line}\n`.repeat(kept)}1001 lost: ENOSPC\nwritten\n`);
 });

@@ -93,7 +93,7 @@ test('stderr redirected to a file still gets log lines while the thread pool is 
 });
 
 test('a member survives an uncaught system call error, but exits on any other uncaught error', async () => {
-  const members = await Members.probed(1);
+  const members = await Members.startWithProbe(1);
   await members.probe(0, 'throw EMFILE');
   await members.probe(0, 'reject ENOSPC');
   await members.untilLogged(0, /throw EMFILE.*open files.*reject ENOSPC.*enlarge the file system/s);

@@ -31,7 +31,7 @@ import { copyVersions } from '../../mvcc/copy-versions.ts';
 import { delayedVersions } from '../../mvcc/delayed-versions.ts';
 import { keyspaceInMemory } from '../../mvcc/in-memory.ts';
 import { compareOf, countIn, operationOf, putOf, rangeOf, txnOf } from '../../mvcc/requests.ts';
-import { visible } from '../store-commands.ts';
+import { visibleState } from '../store-commands.ts';
 
 test('the state machine awaits each asynchronous storage read while applying commands', async () => {
   const machine = new StoreMachine(() => new Keyspace(delayedVersions()));
@@ -76,8 +76,8 @@ test('an unknown command kind stops the node', () => {
 /**
  * Asserts that `checkCommand` rejects exactly the commands on which `apply` throws, and that both outcomes are common.
  */
-function assertSameRefusals(commands: readonly Uint8Array[]): void {
-  const isFine = (action: () => unknown): boolean => {
+function assertSameRejections(commands: readonly Uint8Array[]): void {
+  const succeeds = (action: () => unknown): boolean => {
     try {
       action();
       return true;
@@ -87,8 +87,8 @@ function assertSameRefusals(commands: readonly Uint8Array[]): void {
   };
   const seen = { accepted: 0, refused: 0 };
   for (const command of commands) {
-    const isAccepted = isFine(() => checkCommand(command));
-    const isApplied = isFine(() => new StoreMachine(keyspaceInMemory).apply(command));
+    const isAccepted = succeeds(() => checkCommand(command));
+    const isApplied = succeeds(() => new StoreMachine(keyspaceInMemory).apply(command));
     assert.equal(isAccepted, isApplied, `${command}`);
     seen[isAccepted ? 'accepted' : 'refused']++;
   }
@@ -101,7 +101,7 @@ test('a forwarded command is rejected if and only if applying it would stop the 
     Uint8Array.from({ length: nextInteger(random, 1, 8) }, () => nextInteger(random, 0, 20)),
   );
   // Skip commands that carry a user, because their outcome also depends on that user's permissions.
-  assertSameRefusals(commands.filter(([kind]) => kind !== commandKinds.asUser));
+  assertSameRejections(commands.filter(([kind]) => kind !== commandKinds.asUser));
 });
 
 const put = commandOf(commandKinds.put, putRequest.encode({ key: 'a', value: 'bc' }));
@@ -113,7 +113,7 @@ for (const [name, valid] of Object.entries({
   test(`${name} with a corrupted byte fails validation if and only if applying it would stop the node`, () => {
     const changedAt = (at: number): Uint8Array[] =>
       Array.from({ length: 256 }, (_, byte) => Uint8Array.from(valid).fill(byte, at, at + 1));
-    assertSameRefusals([...valid.keys()].slice(1).flatMap(changedAt));
+    assertSameRejections([...valid.keys()].slice(1).flatMap(changedAt));
   });
 }
 
@@ -159,7 +159,7 @@ test('a member that crashes while it applies commands recovers the same revision
     for (const command of log.slice(taken)) restarted.apply(command);
     assert.equal(restarted.keyspace.revision, machine.keyspace.revision, `seed ${seed}`);
     assert.deepEqual(restarted.snapshot(), machine.snapshot(), `seed ${seed}`);
-    assert.deepEqual(await visible(restarted), await visible(machine), `seed ${seed}`);
+    assert.deepEqual(await visibleState(restarted), await visibleState(machine), `seed ${seed}`);
   }
 });
 
@@ -167,7 +167,7 @@ const compactionAt = (revision: number): Uint8Array =>
   commandOf(commandKinds.compact, compactionRequest.encode({ revision }));
 
 /** A state machine with automatic garbage collection. */
-function collecting(createKeyspace: () => Keyspace) {
+function withGarbageCollection(createKeyspace: () => Keyspace) {
   const machine: StoreMachine = new StoreMachine(createKeyspace, null, ({ kind }) => {
     if (kind === 'garbage') garbage.start();
   });
@@ -177,7 +177,7 @@ function collecting(createKeyspace: () => Keyspace) {
 
 /** A state machine with automatic garbage collection, and 2,000 versions of one key. */
 function withVersions() {
-  const { machine, garbage } = collecting(keyspaceInMemory);
+  const { machine, garbage } = withGarbageCollection(keyspaceInMemory);
   for (let at = 0; at < 2000; at++) {
     machine.apply(commandOf(commandKinds.put, putRequest.encode({ key: 'a', value: `${at}` })));
   }
@@ -204,7 +204,7 @@ test('a compaction that arrives during the last step of another one also frees i
 test('a member resumes a compaction that was unfinished when its snapshot was taken', async () => {
   const { machine } = withVersions();
   machine.apply(compactionAt(machine.keyspace.revision));
-  const { machine: other } = collecting(() => new Keyspace(machine.keyspace.versions));
+  const { machine: other } = withGarbageCollection(() => new Keyspace(machine.keyspace.versions));
   other.restore(machine.snapshot());
   assert.equal(oldVersions(other), 1999);
   for (let turns = 0; turns < 100; turns++) await setImmediate();

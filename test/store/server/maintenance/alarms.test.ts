@@ -91,16 +91,19 @@ test('disarming CORRUPT clears it, and triggers a new hash check', async () => {
 });
 
 test("Downgrade is rejected with etcd's errors, and cancelling one is a no-op", async () => {
-  const ask = async (request: object): Promise<unknown> => {
+  const downgrade = async (request: object): Promise<unknown> => {
     const { body } = await post(ports[0], 'maintenance/downgrade', request);
     return body['message'] ?? body['version'];
   };
   assert.equal(
-    await ask({ action: 'ENABLE', version: '3.5' }),
+    await downgrade({ action: 'ENABLE', version: '3.5' }),
     'etcdserver: invalid downgrade target version',
   );
-  assert.equal(await ask({ version: '3' }), 'etcdserver: wrong downgrade target version format');
-  assert.equal(await ask({ action: 'CANCEL' }), '3.6');
+  assert.equal(
+    await downgrade({ version: '3' }),
+    'etcdserver: wrong downgrade target version format',
+  );
+  assert.equal(await downgrade({ action: 'CANCEL' }), '3.6');
 });
 
 test('--max-learners limits explicitly requested learners, even if they are added concurrently', async () => {
@@ -111,11 +114,11 @@ test('--max-learners limits explicitly requested learners, even if they are adde
     });
   // A new voter is a learner until it starts, but does not count towards --max-learners.
   assert.equal((await add(1, false)).status, 200);
-  const answers = await Promise.all([add(2, true), add(3, true)]);
+  const responses = await Promise.all([add(2, true), add(3, true)]);
   const tooMany = 'etcdserver: too many learner members in cluster';
-  assert.deepEqual(answers.map(({ body }) => body['message']).sort(), [tooMany, undefined]);
+  assert.deepEqual(responses.map(({ body }) => body['message']).sort(), [tooMany, undefined]);
   assert.equal((await add(4, true)).body['message'], tooMany);
-  const [added] = answers.flatMap(({ body }) => (body['member'] ?? []) as { ID: string }[]);
+  const [added] = responses.flatMap(({ body }) => (body['member'] ?? []) as { ID: string }[]);
   await post(ports[0], 'cluster/member/remove', { ID: added?.ID });
   assert.equal((await add(4, true)).status, 200);
 });

@@ -26,10 +26,10 @@ for (const setup of [
 ]) {
   const when = setup.isFirst ? 'when members start' : 'after some time';
   test(`the corruption check detects a member with a divergent value ${when}`, () =>
-    findOne(setup));
+    assertDetectsDivergence(setup));
 }
 
-async function findOne(
+async function assertDetectsDivergence(
   setup: Pick<CorruptionCheckOptions, 'intervalMs' | 'isFirst'>,
 ): Promise<void> {
   const clock = new VirtualClock();
@@ -101,11 +101,11 @@ test('the next corruption check waits for the hash of a high-latency member', as
     replica: { leader: 'a', patienceMs: () => 2000, status },
     machine: { keys: keyspaceInMemory() },
   } as unknown as Member;
-  const askedMs: number[] = [];
-  const sendToPeer = (): void => void askedMs.push(clock.now());
+  const requestTimes: number[] = [];
+  const sendToPeer = (): void => void requestTimes.push(clock.now());
   new CorruptionCheck({ member, clock, intervalMs: 100, isFirst: false, sendToPeer, log() {} });
   await clock.advance(3000);
-  assert.deepEqual(askedMs, [100, 2100]);
+  assert.deepEqual(requestTimes, [100, 2100]);
 });
 
 test('no member is marked corrupt unless a majority agrees on a hash', () => {
@@ -138,7 +138,7 @@ test('the corruption check runs soon after startup and then once per interval, a
     patienceMs: () => 140,
     status: () => ({ membership: { voters: names, learners: [] } }),
   };
-  const asked: string[] = [];
+  const requests: string[] = [];
   const all = new Map<string, CorruptionCheck>();
   for (const node of names) {
     const member = {
@@ -149,7 +149,7 @@ test('the corruption check runs soon after startup and then once per interval, a
     } as unknown as Member;
     const sendToPeer = (to: string, bytes: Uint8Array): void => {
       if (node !== replica.leader) return;
-      asked.push(`${node} at ${Math.floor(clock.now() / 60_000)}`);
+      requests.push(`${node} at ${Math.floor(clock.now() / 60_000)}`);
       all.get(to)?.receive(node, bytes);
     };
     all.set(
@@ -168,7 +168,7 @@ test('the corruption check runs soon after startup and then once per interval, a
     replica.leader = leader;
     await clock.advance((hourMs * 3) / 4);
   }
-  assert.deepEqual(asked, ['a at 10', 'b at 70', 'a at 135']);
+  assert.deepEqual(requests, ['a at 10', 'b at 70', 'a at 135']);
 });
 
 test('corrupt learners never cause a voter to be marked corrupt, in any order of responses', () => {

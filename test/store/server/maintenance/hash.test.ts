@@ -11,7 +11,7 @@ import { keyspaceInMemory } from '../../mvcc/in-memory.ts';
 import { putOf } from '../../mvcc/requests.ts';
 
 /** A keyspace with both long and short values, because hashing reads them in very different batch sizes. */
-function filled(): Keyspace {
+function largeKeyspace(): Keyspace {
   const keyspace = keyspaceInMemory();
   for (let at = 0; at < 3000; at++) runSync(keyspace.put(putOf(`short ${at}`, `${at}`)));
   for (let at = 0; at < 300; at++) runSync(keyspace.put(putOf(`long ${at}`, 'x'.repeat(40_000))));
@@ -35,23 +35,23 @@ test('the keyspace hash is stable across versions', async () => {
 });
 
 test('hashing a large keyspace uses bounded memory', async () => {
-  const keyspace = filled();
+  const keyspace = largeKeyspace();
   const state: RangeState = keyspace.view();
   const newest = await hashOf(state, 0, () => null);
   runSync(keyspace.put(putOf('long 7', 'changed')));
   assert.equal(await hashOf(keyspace.view(), state.revision, () => null), newest);
   for (const revision of [0, state.revision]) {
-    let most = 0;
+    let maxBatchBytes = 0;
     const all = streamRange(keyspace.view(), { from: '', to: null }, revision, {
       limit: Number.POSITIVE_INFINITY,
       take(kvs) {
-        most = Math.max(
-          most,
+        maxBatchBytes = Math.max(
+          maxBatchBytes,
           kvs.reduce((bytes, { value }) => bytes + value.length, 0),
         );
       },
     });
     assert.equal(await stepByStep(all, () => null), 3300);
-    assert.ok(most <= 4_000_000, `${most} bytes were read in one batch`);
+    assert.ok(maxBatchBytes <= 4_000_000, `${maxBatchBytes} bytes were read in one batch`);
   }
 });

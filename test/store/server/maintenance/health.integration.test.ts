@@ -10,13 +10,15 @@ test('--listen-metrics-urls serves health checks, but no keys', async () => {
   const members = await Members.start(1, ['--listen-metrics-urls', 'http://127.0.0.1:0']);
   const { ports } = members;
   // Port 0 selects a free port. The log must show that port, and not the scheme's default.
-  const own = Number(/serving metrics.*"127\.0\.0\.1:(\d{4,})"/.exec(members.logOf(0))?.[1]);
-  const question = { method: 'POST', body: '{"key":"YQ=="}' };
+  const metricsPort = Number(
+    /serving metrics.*"127\.0\.0\.1:(\d{4,})"/.exec(members.logOf(0))?.[1],
+  );
+  const request = { method: 'POST', body: '{"key":"YQ=="}' };
   const range = async (port = 0): Promise<number> =>
-    (await fetch(`http://127.0.0.1:${port}/v3/kv/range`, question)).status;
-  assert.deepEqual([await range(ports[0]), await range(own)], [200, 404]);
+    (await fetch(`http://127.0.0.1:${port}/v3/kv/range`, request)).status;
+  assert.deepEqual([await range(ports[0]), await range(metricsPort)], [200, 404]);
   const read = async (path: string): Promise<string> =>
-    (await fetch(`http://127.0.0.1:${own}${path}`)).text();
+    (await fetch(`http://127.0.0.1:${metricsPort}${path}`)).text();
   assert.equal(await read('/health'), '{"health":"true","reason":""}');
   assert.match(await read('/metrics'), /^etcd_server_has_leader 1$/m);
   const { id, lead } = JSON.parse(await read('/debug/vars'))['raft.status'];
@@ -28,18 +30,18 @@ test('the gRPC health service reports SERVING even when the other members are st
   const members = await Members.start(3);
   await Promise.all([members.kill(1), members.kill(2)]);
   const client = await GrpcClient.connect(members.ports[0] ?? 0);
-  const ask = async (service: string): Promise<number> => {
+  const check = async (service: string): Promise<number> => {
     const request = healthCheckRequest.encode({ service });
-    const answer = await client.unary('/grpc.health.v1.Health/Check', request);
-    return healthCheckResponse.decode(answer).status;
+    const response = await client.unary('/grpc.health.v1.Health/Check', request);
+    return healthCheckResponse.decode(response).status;
   };
-  assert.equal(await ask(''), 1);
-  await assert.rejects(ask('etcdserverpb.KV'), /unknown service/);
+  assert.equal(await check(''), 1);
+  await assert.rejects(check('etcdserverpb.KV'), /unknown service/);
 
   const watch = (service: string): Promise<number> =>
     new Promise((resolve, reject) => {
       const receiver = {
-        onMessage: (answer: Buffer) => resolve(healthCheckResponse.decode(answer).status),
+        onMessage: (response: Buffer) => resolve(healthCheckResponse.decode(response).status),
         onEnd: reject,
       };
       const stream = client.stream('/grpc.health.v1.Health/Watch', {}, receiver);
@@ -118,10 +120,10 @@ test("a member exports the metrics that etcd's dashboard and alerts use", async 
   assert.match(metrics, /^etcd_server_proposals_pending \d/m);
   assert.match(metrics, /^etcd_server_proposals_failed_total\{reason="\w+"\} \d/m);
   // Only the leader measures round trips.
-  const ofBoth = metrics + (await scrape(1));
+  const combinedMetrics = metrics + (await scrape(1));
   for (const [name, ...labels] of usedByMixin) {
     const pairs = labels.map((label) => `(?=.*[{,]${label}=")`).join('');
-    assert.match(ofBoth, new RegExp(`^${name}${pairs}[{ ]`, 'm'));
+    assert.match(combinedMetrics, new RegExp(`^${name}${pairs}[{ ]`, 'm'));
   }
 
   const id = /^etcd_server_id\{server_id="(\w+)"/m.exec(await scrape(1))?.[1];

@@ -29,7 +29,7 @@ export interface ClientsSetup {
   readonly budgetBytes?: number;
   readonly descriptors?: () => number;
   readonly clock?: Pick<Clock, 'now' | 'every' | 'after'>;
-  readonly noted?: Problem[];
+  readonly recordedProblems?: Problem[];
 }
 
 /** Creates a connection registry, by default with ample memory and without stall detection. */
@@ -37,9 +37,11 @@ export function clientsOf({
   budgetBytes = 2 ** 32,
   descriptors = () => 1000,
   clock = { now: realClock.now, after: realClock.after, every: () => () => {} },
-  noted = [],
+  recordedProblems = [],
 }: ClientsSetup = {}): Clients {
-  const problems = { note: (_: string, problem: Problem): void => void noted.push(problem) };
+  const problems = {
+    note: (_: string, problem: Problem): void => void recordedProblems.push(problem),
+  };
   return new Clients({
     thresholds: thresholdsFor(budgetBytes),
     descriptors,
@@ -49,7 +51,7 @@ export function clientsOf({
   });
 }
 
-export const accountOf = (clients: Clients = clientsOf()): Client =>
+export const admitClient = (clients: Clients = clientsOf()): Client =>
   clients.admit(new FakeSocket()) as Client;
 
 /** A fake HTTP/2 connection that sends nothing. */

@@ -61,8 +61,8 @@ function get(socket: Socket): Promise<string> {
 async function call(endpoint: string, ca?: string): Promise<string> {
   const channel = new Channel(parseEndpoints([endpoint], ca === undefined ? ca : { ca }));
   const options = { isRepeatable: false, timeoutMs: hangMs };
-  const answer = channel.call('/test.Test/Echo', Buffer.from('hello'), options);
-  return String(await answer.finally(() => channel.close()));
+  const response = channel.call('/test.Test/Echo', Buffer.from('hello'), options);
+  return String(await response.finally(() => channel.close()));
 }
 
 test('Unix socket URLs are parsed as in etcd', () => {
@@ -100,10 +100,10 @@ test('connections on a Unix socket are tracked separately, although they have no
 });
 
 test('over a Unix socket, the client expects the socket name without a port in the server certificate', async () => {
-  const [fitting, other] = [join(directory, 'localhost:2379'), join(directory, 'other')];
-  await start({ path: fitting, tls });
+  const [matching, other] = [join(directory, 'localhost:2379'), join(directory, 'other')];
+  await start({ path: matching, tls });
   await start({ path: other, tls });
-  assert.equal(await call(`unixs://${fitting}`, tls.cert), 'hello');
+  assert.equal(await call(`unixs://${matching}`, tls.cert), 'hello');
   await assert.rejects(call(`unixs://${other}`, tls.cert), /not for the host other,/);
 });
 

@@ -13,13 +13,13 @@ const mebibyte = 2 ** 20;
 /** Creates a connection registry with 16 MiB of memory for requests. */
 function setUp(setup: ClientsSetup = {}) {
   const clock = new VirtualClock();
-  const noted: Problem[] = [];
-  const clients = clientsOf({ budgetBytes: 256 * mebibyte, clock, noted, ...setup });
+  const recordedProblems: Problem[] = [];
+  const clients = clientsOf({ budgetBytes: 256 * mebibyte, clock, recordedProblems, ...setup });
   const connect = (): { socket: FakeSocket; client: Client } => {
     const socket = new FakeSocket();
     return { socket, client: clients.admit(socket) as Client };
   };
-  return { clock, noted, connect };
+  return { clock, noted: recordedProblems, connect };
 }
 
 /** Takes as much memory as the share allows. Returns the number of mebibytes. */
@@ -62,7 +62,7 @@ test('responses count against the memory pool until they are read, or their conn
 });
 
 test('when memory is short, only stalled clients that hold a lot of it are disconnected', async () => {
-  const { clock, connect, noted } = setUp();
+  const { clock, connect, noted: recordedProblems } = setUp();
   const [unread, unsent, small, slow] = [connect(), connect(), connect(), connect()];
   unread.socket.writableLength = 6 * mebibyte;
   unsent.client.arriving.add(5 * mebibyte);
@@ -70,7 +70,7 @@ test('when memory is short, only stalled clients that hold a lot of it are disco
   slow.socket.writableLength = 8 * mebibyte;
   slow.socket.bytesWritten = 8 * mebibyte;
   await clock.advance(1000);
-  for (let look = 0; look < 20; look++) {
+  for (let poll = 0; poll < 20; poll++) {
     slow.socket.bytesWritten += 100_000;
     // A client that does not read is stalled, even if it keeps sending.
     unread.socket.bytesRead += 100_000;
@@ -81,17 +81,17 @@ test('when memory is short, only stalled clients that hold a lot of it are disco
   assert.equal(connect().client.answers.hasCapacity(10 * mebibyte), false);
   await clock.advance(500);
   assert.deepEqual(closed(), [true, true, false, false]);
-  assert.match(noted[0]?.what ?? '', /stalled/);
+  assert.match(recordedProblems[0]?.what ?? '', /stalled/);
 });
 
 test('a slow or high-latency client may pause for longer before it counts as stalled', async () => {
   const { clock, connect } = setUp();
   const all = [connect(), connect(), connect()] as const;
-  const [, far, slow] = all;
-  far.client.http2 = quietConnection({ roundTripMs: 600 });
+  const [, distant, slow] = all;
+  distant.client.http2 = quietConnection({ roundTripMs: 600 });
   for (const { socket } of all) [socket.bytesWritten, socket.writableLength] = [7e6, 7e6];
   const closedAfter = async (seconds: number): Promise<boolean[]> => {
-    for (let look = 0; look < 2 * seconds; look++) {
+    for (let poll = 0; poll < 2 * seconds; poll++) {
       slow.client.answers.pool.wasExhausted = true;
       await clock.advance(500);
     }
@@ -116,13 +116,13 @@ test('a socket write that the kernel has partly accepted counts as client progre
 });
 
 test('at the connection limit, a new connection evicts an idle one, or is rejected', async () => {
-  const { clock, connect, noted } = setUp({ descriptors: () => 3 });
+  const { clock, connect, noted: recordedProblems } = setUp({ descriptors: () => 3 });
   const [watching, between, unused] = [connect(), connect(), connect()];
   watching.client.calls.add(100);
   watching.client.hasSentRequest = true;
   between.client.hasSentRequest = true;
   assert.equal(connect().client, null);
-  assert.match(`${noted[0]?.cause}`, /limit of open files allows 3/);
+  assert.match(`${recordedProblems[0]?.cause}`, /limit of open files allows 3/);
   await clock.advance(1000);
   connect().client.calls.add(100);
   assert.deepEqual([between.socket.isClosed, unused.socket.isClosed], [false, true]);

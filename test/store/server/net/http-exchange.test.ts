@@ -6,11 +6,11 @@ import { http2Exchange } from '../../../../src/store/server/net/http-exchange.ts
 test('an HTTP/2 request body is buffered only while a handler reads it', async () => {
   const { exchange, receiver } = http2Exchange({} as Stream, []);
   const send = (text: string): void => receiver.onData(Buffer.from(text), 0, text.length);
-  const read = async (most: number): Promise<string[]> => {
+  const read = async (maxParts: number): Promise<string[]> => {
     const parts: string[] = [];
     for await (const part of exchange.body) {
       parts.push(String(part));
-      if (parts.length === most) break;
+      if (parts.length === maxParts) break;
     }
     return parts;
   };

@@ -13,12 +13,12 @@ import { clientsOf, FakeSocket, quietConnection } from './accounts.ts';
 const parse = (...args: string[]) => parseMemberFlags(args, {});
 
 /** A connection registry with a manually advanced clock. */
-function watched(...args: string[]): { clients: Clients; pass: (ms: number) => void } {
+function setUpClients(...args: string[]): { clients: Clients; advance: (ms: number) => void } {
   const { thresholds, keepalive } = parse(...args);
-  let pass = (_: number): void => {};
-  const every = (lookMs: number, look: () => void) => {
-    pass = (ms) => {
-      for (let left = ms; left >= lookMs; left -= lookMs) look();
+  let advance = (_: number): void => {};
+  const every = (pollMs: number, poll: () => void) => {
+    advance = (ms) => {
+      for (let remainingMs = ms; remainingMs >= pollMs; remainingMs -= pollMs) poll();
     };
     return () => {};
   };
@@ -32,7 +32,7 @@ function watched(...args: string[]): { clients: Clients; pass: (ms: number) => v
       clock,
       problems,
     }),
-    pass,
+    advance,
   };
 }
 
@@ -67,23 +67,26 @@ test("the gRPC keepalive flags have etcd's defaults, and 0 disables each", () =>
 });
 
 test('a silent client gets one keepalive ping, and is disconnected unless it responds or reads', () => {
-  const { clients, pass } = watched('--grpc-keepalive-interval=10s', '--grpc-keepalive-timeout=3s');
+  const { clients, advance } = setUpClients(
+    '--grpc-keepalive-interval=10s',
+    '--grpc-keepalive-timeout=3s',
+  );
   const sockets = [new FakeSocket(), new FakeSocket(), new FakeSocket(), new FakeSocket()] as const;
-  const [, answering, reading, http1] = sockets;
+  const [, responding, reading, http1] = sockets;
   let pings = 0;
   for (const socket of sockets) {
     const client = clients.admit(socket);
     if (client !== null && socket !== http1)
       client.http2 = quietConnection({ ping: () => pings++ });
   }
-  pass(9500);
+  advance(9500);
   assert.equal(pings, 0);
-  pass(3000);
+  advance(3000);
   assert.equal(pings, 3);
   assert.ok(sockets.every(({ isClosed }) => !isClosed));
-  answering.bytesRead += 17;
+  responding.bytesRead += 17;
   reading.bytesWritten += 100_000;
-  pass(500);
+  advance(500);
   assert.deepEqual(
     sockets.map(({ isClosed }) => isClosed),
     [true, false, false, false],
@@ -91,9 +94,12 @@ test('a silent client gets one keepalive ping, and is disconnected unless it res
 });
 
 test('a keepalive ping reaches an HTTP/2 client', { timeout: hangMs }, async () => {
-  const { clients, pass } = watched('--grpc-keepalive-interval=1s', '--grpc-keepalive-timeout=1h');
+  const { clients, advance } = setUpClients(
+    '--grpc-keepalive-interval=1s',
+    '--grpc-keepalive-timeout=1h',
+  );
   const client = await session({ clients });
-  pass(1500);
+  advance(1500);
   await once(client, 'ping');
 });
 

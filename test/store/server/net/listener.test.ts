@@ -27,24 +27,24 @@ test('the listener times out an HTTP request that is never completed', {
       exchange.write('slow');
     },
   });
-  const half = connect(listener.port, '127.0.0.1');
-  await new Promise((resolve) => half.write('GET', resolve));
-  const whole = connect(listener.port, '127.0.0.1');
-  whole.write('GET / HTTP/1.1\r\nHost: a\r\n\r\n');
-  await once(whole, 'data');
-  const closed = once(half.resume(), 'close');
+  const incomplete = connect(listener.port, '127.0.0.1');
+  await new Promise((resolve) => incomplete.write('GET', resolve));
+  const complete = connect(listener.port, '127.0.0.1');
+  complete.write('GET / HTTP/1.1\r\nHost: a\r\n\r\n');
+  await once(complete, 'data');
+  const closed = once(incomplete.resume(), 'close');
   t.mock.timers.tick(30_000);
   await closed;
-  assert.equal(whole.destroyed, false);
-  whole.destroy();
+  assert.equal(complete.destroyed, false);
+  complete.destroy();
   await listener.close(0);
 });
 
 test('gRPC calls wait until the member is ready, but HTTP requests are served immediately', async () => {
   let isReady = false;
-  let getReady = (): void => {};
+  let setReady = (): void => {};
   const ready = new Promise<void>((resolve) => {
-    getReady = resolve;
+    setReady = resolve;
   });
   const method: Method = {
     kind: 'unary',
@@ -63,11 +63,11 @@ test('gRPC calls wait until the member is ready, but HTTP requests are served im
     ready,
   });
   const client = await GrpcClient.connect(listener.port);
-  const answer = client.unary('/test.Test/IsReady', Buffer.alloc(0));
+  const response = client.unary('/test.Test/IsReady', Buffer.alloc(0));
   assert.equal((await fetch(`http://127.0.0.1:${listener.port}/health`)).status, 200);
   isReady = true;
-  getReady();
-  assert.equal(String(await answer), 'true');
+  setReady();
+  assert.equal(String(await response), 'true');
   client.close();
   await listener.close(0);
 });

@@ -23,9 +23,9 @@ const limited = join(directory, 'limited');
 writeFileSync(limited, `#!/bin/sh\nulimit -n 220\nexec '${program}' "$@"\n`, { mode: 0o755 });
 
 const host = '127.0.0.1';
-const authority = new TestCa();
-const { certFile, keyFile } = authority.issue('member', { names: `IP:${host}` });
-const trusting = { host, ca: authority.cert };
+const ca = new TestCa();
+const { certFile, keyFile } = ca.issue('member', { names: `IP:${host}` });
+const tlsOptions = { host, ca: ca.cert };
 const empty = new Uint8Array(0);
 
 for (const scheme of ['http', 'https']) {
@@ -39,20 +39,20 @@ for (const scheme of ['http', 'https']) {
     const members = await Members.start(1, flags, [limited]);
     const [port = 0] = members.ports;
     /** Sends an HTTP request, and resolves to its status. The connection stays open. */
-    const ask = async (port: number, path: string, body?: object): Promise<number> => {
-      const options = { ...trusting, port, path, method: body ? 'POST' : 'GET', agent: false };
+    const httpStatus = async (port: number, path: string, body?: object): Promise<number> => {
+      const options = { ...tlsOptions, port, path, method: body ? 'POST' : 'GET', agent: false };
       const request = (isSecure ? secureRequest : plainRequest)(options).on('error', () => {});
       t.after(() => request.destroy());
       const [response] = await once(request.end(JSON.stringify(body)), 'response');
       return response.on('error', () => {}).statusCode;
     };
     const call = async (path: string, request: Uint8Array): Promise<Buffer> => {
-      const socket = isSecure ? connectSecurely({ ...trusting, port }) : connect(port, host);
+      const socket = isSecure ? connectSecurely({ ...tlsOptions, port }) : connect(port, host);
       t.after(() => socket.destroy());
       return new GrpcClient(socket, host).unary(path, request);
     };
     const watch = (): Promise<number> =>
-      ask(port, '/v3/watch', { create_request: { key: 'YQ==' } });
+      httpStatus(port, '/v3/watch', { create_request: { key: 'YQ==' } });
     let watches = 0;
     while ((await watch()) === 200) watches++;
     assert.equal(watches, 28);
@@ -67,13 +67,17 @@ for (const scheme of ['http', 'https']) {
     }
 
     for (const path of ['/livez', '/readyz', '/health', '/metrics']) {
-      assert.deepEqual([await ask(port, path), await ask(metricsPort, path)], [200, 200], path);
+      assert.deepEqual(
+        [await httpStatus(port, path), await httpStatus(metricsPort, path)],
+        [200, 200],
+        path,
+      );
     }
-    assert.equal(await ask(port, '/v3/maintenance/status', {}), 200);
+    assert.equal(await httpStatus(port, '/v3/maintenance/status', {}), 200);
     await call('/grpc.health.v1.Health/Check', empty);
     await call('/etcdserverpb.KV/Range', rangeRequest.encode({ key: 'health' }));
     const endpoint = ['--endpoints', `${scheme}://${host}:${port}`, '--command-timeout', '1000'];
-    const trust = isSecure ? ['--cacert', authority.certFile] : [];
+    const trust = isSecure ? ['--cacert', ca.certFile] : [];
     const doctor = await run(program, ['ctl', 'doctor', ...endpoint, ...trust]);
     assert.match(doctor.stdout, /too many connections/, doctor.stderr);
 

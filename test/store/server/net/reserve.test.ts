@@ -4,29 +4,29 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { VirtualClock } from '../../../../src/lab/model/time/virtual-clock.ts';
 import type { ListenerKind } from '../../../../src/store/server/net/client.ts';
-import { accountOf, clientsOf, FakeSocket } from './accounts.ts';
+import { admitClient, clientsOf, FakeSocket } from './accounts.ts';
 
 /** Creates a connection registry whose only regular connection is taken by a client with an open call. */
 function setUp() {
   const clock = new VirtualClock();
   const clients = clientsOf({ descriptors: () => 1, clock });
-  const watcher = accountOf(clients);
+  const watcher = admitClient(clients);
   watcher.calls.add(100);
   const connect = (fields: Partial<FakeSocket> = {}, kind: ListenerKind = 'clients') => {
     const socket = Object.assign(new FakeSocket(), fields);
     assert.equal(clients.admit(socket), null);
     return { socket, client: clients.admitToReserve(socket, kind) };
   };
-  const crowd = (fields: Partial<FakeSocket> = {}) =>
+  const flood = (fields: Partial<FakeSocket> = {}) =>
     Array.from({ length: 100 }, () => connect(fields));
-  return { clock, clients, watcher, connect, crowd };
+  return { clock, clients, watcher, connect, crowd: flood };
 }
 
 test('connections reserved for health probes are limited in number, and idle ones do not evict an active probe', async () => {
-  const { clock, clients, watcher, connect, crowd } = setUp();
+  const { clock, clients, watcher, connect, crowd: flood } = setUp();
   const [probe, scraper] = [connect(), connect({}, 'metrics')];
   assert.ok(clients.admitCall(probe.client, true));
-  const open = crowd({ bytesRead: 1 }).filter(({ socket }) => !socket.isClosed);
+  const open = flood({ bytesRead: 1 }).filter(({ socket }) => !socket.isClosed);
   await clock.advance(1000);
   assert.equal(open.length, 8);
   assert.deepEqual([probe.socket.isClosed, scraper.socket.isClosed], [false, false]);
@@ -34,12 +34,12 @@ test('connections reserved for health probes are limited in number, and idle one
 });
 
 test('a health probe in its handshake is not evicted by silent connections, or by a flood from another host', () => {
-  const { connect, crowd } = setUp();
+  const { connect, crowd: flood } = setUp();
   const near = connect({ bytesRead: 1 });
-  crowd();
+  flood();
   assert.equal(near.socket.isClosed, false);
   const far = connect({ remoteAddress: '10.0.0.1' });
-  crowd({ bytesRead: 1 });
+  flood({ bytesRead: 1 });
   assert.equal(far.socket.isClosed, false);
 });
 
@@ -57,35 +57,35 @@ test('health probes that keep reserved connections open are evicted for new ones
 });
 
 test('a connection accepted beyond the limit can make regular calls only after another connection has closed', () => {
-  const { clients, watcher, connect, crowd } = setUp();
+  const { clients, watcher, connect, crowd: flood } = setUp();
   const [first, second] = [connect(), connect()];
   assert.equal(clients.admitCall(first.client, false), false);
   watcher.socket.destroy();
   assert.equal(clients.admitCall(first.client, false), true);
   assert.equal(clients.admitCall(second.client, false), false);
-  crowd();
+  flood();
   assert.equal(first.socket.isClosed, false);
 });
 
 test('a rejected gRPC client that reconnects immediately is throttled, and a health probe overtakes it', async () => {
   const { clock, clients, connect } = setUp();
-  const greeted: string[] = [];
-  const comeBack = (): void => {
+  const prefacesSent: string[] = [];
+  const reconnect = (): void => {
     const { client, socket } = connect();
     clients.schedulePreface(client, () => {
-      greeted.push('client');
+      prefacesSent.push('client');
       clients.admitCall(client, false);
       socket.destroy();
-      clock.after(1, comeBack);
+      clock.after(1, reconnect);
     });
   };
-  comeBack();
+  reconnect();
   await clock.advance(1010);
-  assert.equal(greeted.splice(0).length, 11);
+  assert.equal(prefacesSent.splice(0).length, 11);
   const { client } = connect();
-  clients.schedulePreface(client, () => greeted.push('probe'));
+  clients.schedulePreface(client, () => prefacesSent.push('probe'));
   await clock.advance(100);
-  assert.deepEqual(greeted, ['probe', 'client']);
+  assert.deepEqual(prefacesSent, ['probe', 'client']);
 });
 
 test('a gRPC client that is throttled for too long is disconnected, so that it backs off', async () => {
@@ -96,11 +96,11 @@ test('a gRPC client that is throttled for too long is disconnected, so that it b
     clients.schedulePreface(client, () => {});
     return socket;
   };
-  const passed = arrive();
+  const overtaken = arrive();
   for (let turn = 0; turn < 20; turn++) {
-    assert.equal(passed.isClosed, false);
+    assert.equal(overtaken.isClosed, false);
     for (let newer = 0; newer < 4; newer++) arrive();
     await clock.advance(100);
   }
-  assert.equal(passed.isClosed, true);
+  assert.equal(overtaken.isClosed, true);
 });

@@ -26,19 +26,19 @@ async function setUp(name: string) {
   const path = join(directory, name);
   const clock = new VirtualClock();
   const problems = new Problems(clock, () => {});
-  const disk = { room: Number.POSITIVE_INFINITY, ready: Promise.resolve(), failures: 0 };
+  const disk = { freeBytes: Number.POSITIVE_INFINITY, ready: Promise.resolve(), failures: 0 };
   const real = await openAuditFile(path);
   const handle: OpenFile['handle'] = {
     async write(bytes, offset) {
       await disk.ready;
-      if (disk.room === 0) {
+      if (disk.freeBytes === 0) {
         disk.failures++;
         throw Object.assign(new Error('ENOSPC: no space left on device, write'), {
           code: 'ENOSPC',
         });
       }
-      const written = await real.handle.write(bytes.subarray(0, offset + disk.room), offset);
-      disk.room -= written.bytesWritten;
+      const written = await real.handle.write(bytes.subarray(0, offset + disk.freeBytes), offset);
+      disk.freeBytes -= written.bytesWritten;
       return written;
     },
     fd: real.handle.fd,
@@ -80,7 +80,7 @@ for (const isEmptied of [false, true]) {
     const { path, until, disk, ...options } = await setUp(`full-${isEmptied}`);
     const file = new AuditFile(options);
     const { problems } = options;
-    disk.room = 9;
+    disk.freeBytes = 9;
     for (const line of ['first', 'second', 'third']) file.add(line);
     await until(() => /^ENOSPC/.test(problems.open[0]?.cause ?? ''));
     assert.match(problems.open[0]?.remedy ?? '', /free up space/);
@@ -89,7 +89,7 @@ for (const isEmptied of [false, true]) {
     // Wait for one more failed write, so that no write that saw the file's old contents is still in flight.
     const { failures } = disk;
     await until(() => disk.failures > failures);
-    disk.room = 1000;
+    disk.freeBytes = 1000;
     await until(() => file.bufferedLines === 0 && problems.open.length === 0);
     await file.close();
     assert.equal(textOf(path), `${isEmptied ? '' : 'first\n'}second\nthird\n`);
@@ -99,9 +99,9 @@ for (const isEmptied of [false, true]) {
 test('a stalled audit log uses bounded memory, raises a warning, and records the gap', async () => {
   const { path, until, disk, ...options } = await setUp('stalled');
   const { problems } = options;
-  let answer = (): void => {};
+  let unstall = (): void => {};
   disk.ready = new Promise((resolve) => {
-    answer = resolve;
+    unstall = resolve;
   });
   const member = {
     machine: new StoreMachine(keyspaceInMemory),
@@ -120,7 +120,7 @@ test('a stalled audit log uses bounded memory, raises a warning, and records the
     'the audit log is dropping lines',
   ]);
 
-  answer();
+  unstall();
   await until(() => problems.open.length === 0);
   await audit.close();
   const lines = textOf(path).trim().split('\n');

@@ -37,8 +37,8 @@ function follow(file: string): (count?: number) => Promise<Line[]> {
     return lines.map(({ time, member, address, ...rest }) => {
       assert.match(String(time), /^\d{4}-.*Z$/);
       assert.match(String(member), /^n\d$/);
-      const isOwn = /^(LeaseExpire|Alarm[RC]|Refusals)/.test(String(rest['operation']));
-      assert.match(String(address), isOwn ? /^null$/ : /^127\.0\.0\.1:\d+$/);
+      const isInternal = /^(LeaseExpire|Alarm[RC]|Refusals)/.test(String(rest['operation']));
+      assert.match(String(address), isInternal ? /^null$/ : /^127\.0\.0\.1:\d+$/);
       return rest;
     });
   };
@@ -210,5 +210,8 @@ test('a member whose audit log cannot be opened does not start', async () => {
   const members = await Members.start(1);
   await members.kill(0);
   members.setFlags(0, '--audit-log', join(directory, 'missing', 'file'));
-  assert.match(await members.refusal(0), /cannot start.*cannot open --audit-log \(ENOENT/);
+  assert.match(
+    await members.startExpectingFailure(0),
+    /cannot start.*cannot open --audit-log \(ENOENT/,
+  );
 });

@@ -21,27 +21,34 @@ function setUp(roundTripMs = 0) {
     replica: { leader: asNodeId('a') as NodeId | null, openRequests: 0 },
   };
   const method: Method = { kind: 'unary', handle: (request) => void request.fill(0) };
-  const plain = new Map(['Range', 'Put', 'Lock', 'Campaign'].map((name) => [`/S/${name}`, method]));
-  const methods = withSlowRequests(plain, {
+  const unwrapped = new Map(
+    ['Range', 'Put', 'Lock', 'Campaign'].map((name) => [`/S/${name}`, method]),
+  );
+  const methods = withSlowRequests(unwrapped, {
     member,
     problems,
     clock,
     slowMs: 300,
     roundTripMs: () => roundTripMs,
   });
-  const ask = (name: string, request: Buffer, durationMs: number, sentBytes = 10): void => {
+  const simulateCall = (
+    name: string,
+    request: Buffer,
+    durationMs: number,
+    sentBytes = 10,
+  ): void => {
     const call = { address: '10.0.0.1:5', identity: { user: 'anna', since: 1 } } as UnaryCall;
     const found = methods.get(`/S/${name}`);
     if (found?.kind === 'unary') found.handle(request, call);
     call.onOver?.(null, durationMs, sentBytes);
   };
-  return { clock, lines, member, ask };
+  return { clock, lines, member, ask: simulateCall };
 }
 
 test('a slow request explained by network latency is not blamed on disks', () => {
-  const { lines, ask } = setUp(600);
-  ask('Put', putRequest.encode({ key: 'a' }), 1250);
-  ask('Range', rangeRequest.encode({ key: 'a' }), 4000);
+  const { lines, ask: simulateCall } = setUp(600);
+  simulateCall('Put', putRequest.encode({ key: 'a' }), 1250);
+  simulateCall('Range', rangeRequest.encode({ key: 'a' }), 4000);
   assert.deepEqual(
     lines.map(({ cause }) => /far away/.test(String(cause))),
     [true, false],
@@ -49,14 +56,14 @@ test('a slow request explained by network latency is not blamed on disks', () =>
 });
 
 test('a slow request is logged once with its range, sizes, user and cause', async () => {
-  const { clock, lines, ask } = setUp();
+  const { clock, lines, ask: simulateCall } = setUp();
   const range = (): Buffer => rangeRequest.encode({ key: 'pods/', rangeEnd: 'pods0' });
-  ask('Range', range(), 300);
-  ask('Lock', range(), 60_000);
-  ask('Campaign', range(), 60_000);
+  simulateCall('Range', range(), 300);
+  simulateCall('Lock', range(), 60_000);
+  simulateCall('Campaign', range(), 60_000);
   assert.equal(lines.length, 0);
   for (let at = 0; at < 100; at++) {
-    ask('Range', range(), 812.3, 9_000_000);
+    simulateCall('Range', range(), 812.3, 9_000_000);
     await clock.advance(500);
   }
   assert.deepEqual(lines, [
@@ -79,10 +86,10 @@ test('a slow request is logged once with its range, sizes, user and cause', asyn
 });
 
 test('without a leader, slow requests of all methods share one log line, which contains no values', () => {
-  const { lines, member, ask } = setUp();
+  const { lines, member, ask: simulateCall } = setUp();
   member.replica.leader = null;
-  ask('Put', putRequest.encode({ key: 'a', value: 'SECRET' }), 7000);
-  ask('Range', rangeRequest.encode({ key: 'a' }), 7000);
+  simulateCall('Put', putRequest.encode({ key: 'a', value: 'SECRET' }), 7000);
+  simulateCall('Range', rangeRequest.encode({ key: 'a' }), 7000);
   assert.equal(lines.length, 1);
   assert.match(JSON.stringify(lines), /"key":"a".*had no leader/);
   assert.doesNotMatch(JSON.stringify(lines), /SECRET/);

@@ -10,18 +10,18 @@ import { dryRun } from '../../../../src/store/server/restore/dry-run.ts';
 import { checkMemberCertificates } from '../../../../src/store/server/start/key-material.ts';
 import { run } from '../../../support/process.ts';
 import { integrationTest } from '../../../support/tiers.ts';
-import { written } from '../../bolt/files.ts';
+import { encodeBoltFile } from '../../bolt/files.ts';
 import { program } from '../members.ts';
 import {
   directoryWith,
   firstSegment,
   newDirectory,
   recordedEtcd,
-  restored,
+  runRestore,
 } from '../takeover/states.ts';
 
 /** Runs a restore dry run, and returns its warnings and failures, one per line. */
-async function complaints(source: string, ...flags: readonly string[]): Promise<string> {
+async function dryRunProblems(source: string, ...flags: readonly string[]): Promise<string> {
   const options = { source, skipHashCheck: true, bumpRevision: undefined, onProgress() {} };
   const { findings } = await dryRun(options, parseMemberFlags(flags, {}), checkMemberCertificates);
   return findings
@@ -31,8 +31,8 @@ async function complaints(source: string, ...flags: readonly string[]): Promise<
 }
 
 /** Returns a recorded etcd data directory, and the flags that etcd ran with. */
-function etcdWithFlags(story: string): readonly [data: string, ...flags: string[]] {
-  const { data, name, served } = recordedEtcd(story);
+function etcdWithFlags(recording: string): readonly [data: string, ...flags: string[]] {
+  const { data, name, served } = recordedEtcd(recording);
   const peer = served.voters.find((it) => it.startsWith(`${name}=`))?.split('=')[1];
   return [data, `--data-dir=${data}`, `--name=${name}`, `--listen-peer-urls=${peer}`];
 }
@@ -45,8 +45,8 @@ const timesIn = (directory: string): string[] =>
 test("a restore dry run with etcd's flags passes and writes nothing", async () => {
   const [data, ...flags] = etcdWithFlags('upgraded-3.5.16');
   const [before, other] = [timesIn(data), newDirectory()];
-  assert.equal(await complaints(data, ...flags), '');
-  await complaints(data, ...flags, `--data-dir=${other}/new`, `--backup-dir=${other}/backups`);
+  assert.equal(await dryRunProblems(data, ...flags), '');
+  await dryRunProblems(data, ...flags, `--data-dir=${other}/new`, `--backup-dir=${other}/backups`);
   assert.deepEqual([timesIn(data), readdirSync(other)], [before, []]);
 });
 
@@ -76,9 +76,9 @@ test('a restore dry run reports each invalid flag', async () => {
       /^warning flags: .*no effect/,
     ],
   ] as const) {
-    assert.match(await complaints(...etcd, ...flags), expected);
+    assert.match(await dryRunProblems(...etcd, ...flags), expected);
   }
-  const all = await complaints(...etcd, '--name=other', '--quota-backend-bytes=100', ...tls);
+  const all = await dryRunProblems(...etcd, '--name=other', '--quota-backend-bytes=100', ...tls);
   assert.deepEqual(
     all.match(/^failure \w+/gm),
     ['members', 'quota', 'certificates'].map((it) => `failure ${it}`),
@@ -87,16 +87,19 @@ test('a restore dry run reports each invalid flag', async () => {
 
 test('a restore dry run reports etcd learners, corruption, and a directory that was already migrated', async () => {
   assert.match(
-    await complaints(...etcdWithFlags('grown-3.6')),
+    await dryRunProblems(...etcdWithFlags('grown-3.6')),
     /^warning members: the learner .*$/,
   );
   const [data, ...flags] = etcdWithFlags('restored-3.6');
-  await restored(data, ...flags);
-  assert.match(await complaints(data, ...flags), /^failure directory: .* move these files away/);
-  assert.match(await complaints(data, '--data-dir', newDirectory()), /--dry-run cannot read/);
+  await runRestore(data, ...flags);
+  assert.match(
+    await dryRunProblems(data, ...flags),
+    /^failure directory: .* move these files away/,
+  );
+  assert.match(await dryRunProblems(data, '--data-dir', newDirectory()), /--dry-run cannot read/);
   const segment = join(data, firstSegment);
   writeFileSync(segment, readFileSync(segment).fill(1, 300, 301));
-  assert.match(await complaints(data, ...flags), /^failure data: .* is damaged at byte/);
+  assert.match(await dryRunProblems(data, ...flags), /^failure data: .* is damaged at byte/);
 });
 
 test('a restore dry run lists the users in a backup who would be unable to log in', async () => {
@@ -113,19 +116,22 @@ test('a restore dry run lists the users in a backup who would be unable to log i
             .sort(),
         ] as const,
     );
-    return join(directoryWith({ db: written([...buckets, ['key', []]]) }), 'db');
+    return join(directoryWith({ db: encodeBoltFile([...buckets, ['key', []]]) }), 'db');
   };
   const target = `--data-dir=${newDirectory()}`;
-  assert.equal(await complaints(backupWith('scrypt:'), target), '');
+  assert.equal(await dryRunProblems(backupWith('scrypt:'), target), '');
   assert.match(
-    await complaints(backupWith('$9$'), target),
+    await dryRunProblems(backupWith('$9$'), target),
     /^failure users: .* password hash for user root/,
   );
   assert.match(
-    await complaints(backupWith(''), target),
+    await dryRunProblems(backupWith(''), target),
     /^failure users: no user with the root role/,
   );
-  assert.doesNotMatch(await complaints(backupWith(''), target, '--client-cert-auth'), /^failure/m);
+  assert.doesNotMatch(
+    await dryRunProblems(backupWith(''), target, '--client-cert-auth'),
+    /^failure/m,
+  );
 });
 
 integrationTest(

@@ -7,10 +7,12 @@ import { revisionAt } from '../../../../src/store/server/machine/restored-revisi
 import { whyClockIsBehind } from '../../../../src/store/server/member/clock-behind.ts';
 import { run } from '../../../support/process.ts';
 import { program } from '../members.ts';
-import { Restorable } from '../restorable.ts';
+import { RestorableStore } from '../restorable.ts';
 
 /** Sets a process's clock to a past date whose clock-based revision is still above the revisions of a new store. */
-const late = { NODE_OPTIONS: `--import=data:text/javascript,Date.now=()=>${Date.UTC(2025, 1, 1)}` };
+const clockBehind = {
+  NODE_OPTIONS: `--import=data:text/javascript,Date.now=()=>${Date.UTC(2025, 1, 1)}`,
+};
 
 test("the system clock is detected as behind if it precedes the program's date, the backup's date, or an earlier restore", () => {
   const [nowMs, dayMs] = [Date.now(), 24 * 3_600_000];
@@ -22,16 +24,16 @@ test("the system clock is detected as behind if it precedes the program's date, 
 });
 
 test('restore and the first start warn about a clock that is behind, and following their advice raises the revision', async () => {
-  const store = await Restorable.start();
+  const store = await RestorableStore.start();
   const { members } = store;
   const backup = await store.backup();
   const args = ['restore', backup, '--data-dir', join(members.directory, 'late')];
-  const { status, stderr } = await run(program, args, late);
+  const { status, stderr } = await run(program, args, clockBehind);
   assert.equal(status, 0);
   assert.match(stderr, /the clock of this machine is behind: it shows 2025-02-01/);
   const seen = revisionAt(Date.now());
   await store.replace(backup);
-  await members.restart(0, undefined, late);
+  await members.restart(0, undefined, clockBehind);
   await members.untilLogged(0, /the clock is behind, so the .* revision may have gone backwards/);
   assert.ok((await store.put('a', '1')) < seen);
   await store.restore(await store.backup());
@@ -40,11 +42,11 @@ test('restore and the first start warn about a clock that is behind, and followi
 });
 
 test('after a restore, a member whose clock is behind lets another member choose the revision', async () => {
-  const store = await Restorable.start(2);
+  const store = await RestorableStore.start(2);
   const { members } = store;
   await store.replace(await store.backup());
   const seen = revisionAt(Date.now());
-  await Promise.all([members.restart(0, undefined, late), members.restart(1)]);
+  await Promise.all([members.restart(0, undefined, clockBehind), members.restart(1)]);
   // On a very slow machine, the member may stop waiting for the other one.
   if ((await store.put('a', '1')) < seen) await members.untilLogged(0, /clock is behind/);
 });

@@ -54,14 +54,14 @@ async function backupAt(revision: number, ID: bigint): Promise<Buffer> {
 
 const timeOf = (day: number): number => Date.UTC(2026, 0, day);
 
-class Directory {
+class BackupDirectory {
   readonly path = mkdtempSync(join(root, 'backups-'));
   readonly target = `${this.path}.data`;
   readonly skipped: string[] = [];
   #number = 0;
 
   /** Adds a backup that is named like a scheduled one, and resolves to its name. */
-  async scheduled(cluster: string, day: number, revision: number): Promise<string> {
+  async addScheduled(cluster: string, day: number, revision: number): Promise<string> {
     const name = backupName({ cluster, timeMs: timeOf(day), revision, number: ++this.#number });
     this.write(name, await backupAt(revision, BigInt(`0x${cluster[0]}`)), day);
     return name;
@@ -72,7 +72,7 @@ class Directory {
     utimesSync(join(this.path, name), new Date(timeOf(day)), new Date(timeOf(day)));
   }
 
-  damage(name: string): void {
+  corrupt(name: string): void {
     writeFileSync(join(this.path, name), 'x', { flag: 'r+' });
   }
 
@@ -89,11 +89,11 @@ class Directory {
 }
 
 test('restore picks the newest good backup regardless of timestamps, and reports the files that it skips', async () => {
-  const directory = new Directory();
-  await directory.scheduled('a', 9, 2);
-  const good = await directory.scheduled('a', 1, 3);
-  const damaged = await directory.scheduled('a', 2, 4);
-  directory.damage(damaged);
+  const directory = new BackupDirectory();
+  await directory.addScheduled('a', 9, 2);
+  const good = await directory.addScheduled('a', 1, 3);
+  const corrupted = await directory.addScheduled('a', 2, 4);
+  directory.corrupt(corrupted);
   directory.write('draft.part', await backupAt(9, 10n));
   directory.write('notes.txt', 'text');
   mkdirSync(join(directory.path, 'lost+found'));
@@ -102,7 +102,7 @@ test('restore picks the newest good backup regardless of timestamps, and reports
   const { status, stdout, stderr } = await run(program, args);
   assert.deepEqual([status, stderr], [0, '']);
   for (const line of [
-    `Skipped: .*${damaged} is damaged`,
+    `Skipped: .*${corrupted} is damaged`,
     'Skipped: .*draft.part is an unfinished backup',
     'Skipped: .*notes.txt cannot be restored',
     `Used: .*${good} \\(revision 3, taken 2026-01-01`,
@@ -113,9 +113,9 @@ test('restore picks the newest good backup regardless of timestamps, and reports
 });
 
 test('restoring from a directory without a valid backup fails, and leaves no files behind', async () => {
-  const directory = new Directory();
+  const directory = new BackupDirectory();
   await assert.rejects(directory.restore(), /has no backups, and is not the data directory/);
-  directory.damage(await directory.scheduled('a', 1, 2));
+  directory.corrupt(await directory.addScheduled('a', 1, 2));
   await assert.rejects(directory.restore(), /has no valid backup/);
   await assert.rejects(directory.restore(true), /--skip-hash-check would hide/);
   assert.ok(!existsSync(directory.target));
@@ -124,31 +124,31 @@ test('restoring from a directory without a valid backup fails, and leaves no fil
 });
 
 test('restore never picks the backups of an accidentally bootstrapped empty cluster', async () => {
-  const directory = new Directory();
-  const real = await directory.scheduled('a', 1, 5);
-  await directory.scheduled('b', 2, 1);
+  const directory = new BackupDirectory();
+  const real = await directory.addScheduled('a', 1, 5);
+  await directory.addScheduled('b', 2, 1);
   assert.equal(await directory.restore(), real);
   assert.match(`${directory.skipped}`, /another cluster, which has never had a key/);
-  const other = await directory.scheduled('b', 3, 9);
+  const other = await directory.addScheduled('b', 3, 9);
   await assert.rejects(directory.restore(), new RegExp(`2 clusters.*${other}.*${real}`, 's'));
 });
 
 test("restore prefers a restored cluster's backups, unless the original cluster has newer ones", async () => {
-  const directory = new Directory();
-  await directory.scheduled('a', 1, 5);
-  const successor = await directory.scheduled('b-restored', 2, 50);
+  const directory = new BackupDirectory();
+  await directory.addScheduled('a', 1, 5);
+  const successor = await directory.addScheduled('b-restored', 2, 50);
   assert.equal(await directory.restore(), successor);
   assert.match(`${directory.skipped}`, /which was replaced by a restored cluster/);
-  await directory.scheduled('a', 3, 6);
+  await directory.addScheduled('a', 3, 6);
   await assert.rejects(directory.restore(), /has backups of 2 clusters/);
 });
 
 test('restore orders manual backups by revision, and assigns them to a cluster by their members', async () => {
-  const directory = new Directory();
+  const directory = new BackupDirectory();
   directory.write('copied-last.snapshot', await backupAt(20, 10n), 9);
   directory.write('monday.db.gz', gzipSync(await backupAt(30, 10n)), 1);
   assert.equal(await directory.restore(), 'monday.db.gz');
-  const scheduled = await directory.scheduled('a', 2, 40);
+  const scheduled = await directory.addScheduled('a', 2, 40);
   assert.equal(await directory.restore(), scheduled);
   directory.write('last.db', await backupAt(41, 10n), 3);
   assert.equal(await directory.restore(), 'last.db');
@@ -157,8 +157,8 @@ test('restore orders manual backups by revision, and assigns them to a cluster b
 });
 
 test('a restore aborts before it fills the disk, and does not try an older backup', async (t) => {
-  const directory = new Directory();
-  await directory.scheduled('a', 1, 2);
+  const directory = new BackupDirectory();
+  await directory.addScheduled('a', 1, 2);
   t.mock.method(fs, 'statfsSync', () => ({ bsize: 4096, blocks: 256_000, bavail: 2560 }));
   syncBuiltinESMExports();
   await assert.rejects(directory.restore(), /is too full: it needs at least 42 MB/);

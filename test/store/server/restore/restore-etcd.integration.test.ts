@@ -15,7 +15,7 @@ import {
   userGrantRoleRequest,
 } from '../../../../src/store/api/auth.ts';
 import { Child, run } from '../../../support/process.ts';
-import { StoreClient, writtenTo } from '../backups.ts';
+import { StoreClient, writeSampleData } from '../backups.ts';
 import { Members } from '../members.ts';
 
 const hasEtcd = ['etcd --version', 'etcdutl version'].every(
@@ -32,24 +32,26 @@ test('backups preserve every revision from the store to etcd, and back', {
   const data = join(directory, 'etcd');
   const path = join(directory, 'backup.db');
   const cluster = ['--initial-cluster', `e=${peerUrl}`, '--initial-advertise-peer-urls', peerUrl];
-  const own = ['--name', 'e', '--data-dir', data, ...cluster];
+  const memberFlags = ['--name', 'e', '--data-dir', data, ...cluster];
 
   const first = await StoreClient.of(await Members.start(1));
-  await writtenTo(first);
+  await writeSampleData(first);
   writeFileSync(path, await first.backup());
   const status = await run('etcdutl', ['snapshot', 'status', path, '-w', 'json']);
   assert.equal(JSON.parse(status.stdout).totalKey, 8, status.stderr);
-  const restored = await run('etcdutl', ['snapshot', 'restore', path, ...own]);
+  const restored = await run('etcdutl', ['snapshot', 'restore', path, ...memberFlags]);
   assert.equal(restored.status, 0, restored.stderr);
 
   const listening = ['--listen-client-urls', url, '--advertise-client-urls', url];
-  const etcd = new Child('etcd', [...own, ...listening, '--listen-peer-urls', peerUrl]);
+  const etcd = new Child('etcd', [...memberFlags, ...listening, '--listen-peer-urls', peerUrl]);
   await etcd.until(({ stderr }) => stderr.includes('ready to serve client requests'));
   const second = await StoreClient.of({ ports: [port] });
   await second.put('from', 'etcd');
   writeFileSync(path, await second.backup());
 
-  const third = await StoreClient.of(await Members.restored(1, path, ['--mark-compacted=false']));
+  const third = await StoreClient.of(
+    await Members.startFromBackup(1, path, ['--mark-compacted=false']),
+  );
   const { revision } = await third.all();
   const stateAt = (client: StoreClient, at: number) =>
     client.all({ revision: at }).then(({ kvs }) => kvs);
@@ -66,11 +68,11 @@ test('backups preserve every revision from the store to etcd, and back', {
   await second.call('Auth/UserGrantRole', grant);
   await second.call('Auth/AuthEnable');
   const login = async (client: StoreClient, user: object): Promise<string> => {
-    const answer = await client.call('Auth/Authenticate', authenticateRequest.encode(user));
-    return authenticateResponse.decode(answer).token;
+    const response = await client.call('Auth/Authenticate', authenticateRequest.encode(user));
+    return authenticateResponse.decode(response).token;
   };
   writeFileSync(path, await second.backup(await login(second, root)));
-  const fourth = await StoreClient.of(await Members.restored(1, path));
+  const fourth = await StoreClient.of(await Members.startFromBackup(1, path));
   await assert.rejects(fourth.all(), /user name is empty/);
   await assert.rejects(login(fourth, { ...root, password: 'wrong' }), /authentication failed/);
   assert.notEqual(await login(fourth, root), '', 'password hashes from etcd are accepted');

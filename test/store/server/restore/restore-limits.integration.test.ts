@@ -20,7 +20,7 @@ import { parseMemberFlags } from '../../../../src/store/server/config/flags.ts';
 import { restore } from '../../../../src/store/server/restore/restore.ts';
 import { prepareDirectory } from '../../../../src/store/server/start/prepare-directory.ts';
 import { run } from '../../../support/process.ts';
-import { written } from '../../bolt/files.ts';
+import { encodeBoltFile } from '../../bolt/files.ts';
 import { changesIn, StoreClient } from '../backups.ts';
 import { Members, program } from '../members.ts';
 
@@ -44,7 +44,7 @@ function backupWith(name: string, count: number, valueBytes: number, shift = 0):
       keyValue.encode(kv).toString('latin1'),
     ];
   });
-  const file = written([['key', entries]]);
+  const file = encodeBoltFile([['key', entries]]);
   const path = join(directory, name);
   writeFileSync(path, Buffer.concat([file, createHash('sha256').update(file).digest()]));
   return path;
@@ -64,7 +64,7 @@ test('a backup and a data directory that are larger than the heap are restored',
     assert.equal(stderr, '', 'progress is printed only to a terminal');
     assert.match(stdout, /has the 100 keys of revision 101\./);
   }
-  const members = await Members.continued(second, ['--keys-in-memory-bytes', '1000000']);
+  const members = await Members.startOnCopy(second, ['--keys-in-memory-bytes', '1000000']);
   const client = await StoreClient.of(members);
   assert.deepEqual(changesIn(await client.backup()), changesIn(readFileSync(source)));
   client.close();
@@ -76,11 +76,11 @@ test('a restore that is aborted in any of its steps leaves the directory as it w
   const attempt = async (
     source: string,
     dataDir: string,
-    last: string | null,
+    abortStep: string | null,
   ): Promise<string[]> => {
     const steps = new Set<string>();
     const onProgress = (step: string): void => {
-      if (step === last) throw new Error('enough');
+      if (step === abortStep) throw new Error('enough');
       steps.add(step);
     };
     const options = { source, skipHashCheck: false, bumpRevision: 0, onProgress };
@@ -130,22 +130,25 @@ test('a restore leaves no files after a signal, and no directory that looks comp
 
 test('corruption found late in a restore is reported, and no files are left behind', async () => {
   const target = join(directory, 'target');
-  const refused = async (source: string, cause: RegExp): Promise<void> => {
+  const assertRestoreFails = async (source: string, cause: RegExp): Promise<void> => {
     const { status, stderr } = await run(program, ['restore', source, '--data-dir', target]);
     assert.equal(status, 1);
     assert.match(stderr, cause);
     assert.ok(!existsSync(target));
   };
-  await refused(
+  await assertRestoreFails(
     backupWith('shifted', 3, 10, 1),
     /a key-value pair with mod revision 3 is stored at revision 2/,
   );
-  const damaged = join(directory, 'damaged');
-  await run(program, ['restore', backupWith('whole', 3, 10), '--data-dir', damaged]);
-  const name = readdirSync(join(damaged, 'state')).find((file) => file.endsWith('.table')) ?? '';
-  const table = readFileSync(join(damaged, 'state', name));
-  writeFileSync(join(damaged, 'state', name), table.fill(77, 0, 4));
-  await refused(damaged, /damaged.state.\d+\.table, byte 0 is damaged: checksum mismatch/);
+  const corrupt = join(directory, 'damaged');
+  await run(program, ['restore', backupWith('whole', 3, 10), '--data-dir', corrupt]);
+  const name = readdirSync(join(corrupt, 'state')).find((file) => file.endsWith('.table')) ?? '';
+  const table = readFileSync(join(corrupt, 'state', name));
+  writeFileSync(join(corrupt, 'state', name), table.fill(77, 0, 4));
+  await assertRestoreFails(
+    corrupt,
+    /damaged.state.\d+\.table, byte 0 is damaged: checksum mismatch/,
+  );
 });
 
 test('snapshot status verifies a backup, and summarizes its contents', async () => {

@@ -18,9 +18,9 @@ import { Child, hangMs, repositoryFile } from '../../../support/process.ts';
 import { keyspaceInMemory } from '../../mvcc/in-memory.ts';
 import { changesIn, StoreClient } from '../backups.ts';
 import { Members, post } from '../members.ts';
-import { Restorable } from '../restorable.ts';
+import { RestorableStore } from '../restorable.ts';
 
-const finish = (revision: number): Uint8Array =>
+const finishRestoreCommand = (revision: number): Uint8Array =>
   commandOf(commandKinds.finishRestore, finishRestoreRequest.encode({ revision }));
 
 /** The state machine as a member loads it from the snapshot that `restore` wrote. */
@@ -50,24 +50,24 @@ test('if several finishRestore commands are applied, only the first sets the rev
   const machine = restoredAt(50);
   // The stored encoding: the command kind, and the revision 5e12.
   machine.apply(Buffer.from('110880a0e5b9c29101', 'hex'));
-  machine.apply(finish(6e12));
+  machine.apply(finishRestoreCommand(6e12));
   assert.deepEqual(revisionsOf(machine), [5e12, 5e12, 5e12]);
   const later = restoredAt(50);
   later.restore(machine.snapshot());
-  later.apply(finish(6e12));
+  later.apply(finishRestoreCommand(6e12));
   assert.deepEqual(revisionsOf(later), [5e12, 5e12, 5e12]);
-  assert.throws(() => checkCommand(finish(6e12).subarray(0, -1)), /truncated/);
+  assert.throws(() => checkCommand(finishRestoreCommand(6e12).subarray(0, -1)), /truncated/);
 });
 
 test('a restore raises the revision even if the clock is behind the backup', () => {
   const machine = restoredAt(50);
-  machine.apply(finish(0));
+  machine.apply(finishRestoreCommand(0));
   assert.deepEqual(revisionsOf(machine), [1e9 + 50, 1e9 + 50, 1e9 + 7]);
 });
 
 test('a restore keeps a revision chosen by the operator, but still invalidates auth tokens', () => {
   const machine = restoredAt(50, false);
-  machine.apply(finish(5e12));
+  machine.apply(finishRestoreCommand(5e12));
   assert.deepEqual(revisionsOf(machine), [50, 0, 5e12]);
 });
 
@@ -76,8 +76,8 @@ test('revisions never repeat, and signed tokens are invalidated, whichever backu
   t.after(() => rmSync(directory, { recursive: true }));
   writeFileSync(join(directory, 'secret'), randomBytes(32));
   const signing = `jwt,sign-method=HS256,priv-key=${join(directory, 'secret')},ttl=1h`;
-  const keyspace = await Restorable.start(1, ['--auth-token', signing]);
-  await keyspace.enableUsers();
+  const keyspace = await RestorableStore.start(1, ['--auth-token', signing]);
+  await keyspace.enableAuth();
   let token = await keyspace.logIn();
   const older = await keyspace.backup(token);
   let seen = await keyspace.put('a', 'old', token);
@@ -94,14 +94,14 @@ test('revisions never repeat, and signed tokens are invalidated, whichever backu
 });
 
 test('--bump-revision raises the revision by exactly that much', async () => {
-  const keyspace = await Restorable.start();
+  const keyspace = await RestorableStore.start();
   const revision = await keyspace.put('a', '1');
   await keyspace.restore(await keyspace.backup(), ['--bump-revision', '5']);
   assert.equal(await keyspace.put('a', '2'), revision + 5 + 1);
 });
 
 test('after a restore, clients wait until a quorum has raised the revision', async () => {
-  const keyspace = await Restorable.start(2);
+  const keyspace = await RestorableStore.start(2);
   const { members } = keyspace;
   await keyspace.put('a', '1');
   await keyspace.replace(await keyspace.backup());
@@ -116,20 +116,20 @@ test('after a restore, clients wait until a quorum has raised the revision', asy
   assert.match(JSON.stringify(refusal.body), /has not reached a majority/);
   await members.restart(1);
   // On a slow machine, a request may time out before the second member is up.
-  const answers = await Promise.all([early, read()]);
-  for (const { status, body } of answers) {
+  const responses = await Promise.all([early, read()]);
+  for (const { status, body } of responses) {
     if (status !== 503) assert.match(JSON.stringify(body), /"revision":"\d{10,}".*"count":"1"/);
   }
-  assert.equal(answers[1]?.status, 200);
+  assert.equal(responses[1]?.status, 200);
 });
 
 test('a directory that was restored and never started can be restored again', async () => {
-  const keyspace = await Restorable.start();
+  const keyspace = await RestorableStore.start();
   await keyspace.put('a', '1');
   await keyspace.replace(await keyspace.backup());
   const pending = join(keyspace.members.directory, 'pending');
   renameSync(keyspace.members.directoryOf(0), pending);
-  const client = await StoreClient.of(await Members.restored(1, pending));
+  const client = await StoreClient.of(await Members.startFromBackup(1, pending));
   const { kvs, revision } = await client.all();
   client.close();
   assert.equal(kvs[0]?.value, '1');
@@ -138,7 +138,7 @@ test('a directory that was restored and never started can be restored again', as
 
 test('a restored directory in the original on-disk format still opens, with its keys on disk', async () => {
   const flags = ['--keys-in-memory-bytes', '0', '--snapshot-count', '20'];
-  const members = await Members.continued(
+  const members = await Members.startOnCopy(
     repositoryFile('test/store/server/restored-member'),
     flags,
   );
@@ -165,7 +165,7 @@ test('a restored directory in the original on-disk format still opens, with its 
 const skip = spawnSync('etcdctl', ['version']).status === 0 ? false : 'etcdctl is not installed';
 
 test("etcd's client notices a second restore of the same backup", { skip }, async () => {
-  const keyspace = await Restorable.start();
+  const keyspace = await RestorableStore.start();
   const backup = await keyspace.backup();
   await keyspace.restore(backup);
   const flags = ['--endpoints', keyspace.members.endpoints, '--dial-timeout', `${hangMs}ms`];

@@ -18,17 +18,18 @@ const { read, write, readWrite } = permissionTypes;
 
 type Buckets = ReturnType<typeof userEntries>;
 
-function stored(buckets: Buckets): StoredUsers {
+function readStoredUsers(buckets: Buckets): StoredUsers {
   const entries = function* (bucket: string): Generator<readonly [string, Buffer]> {
     for (const { key, value } of buckets[bucket] ?? []) yield [key, Buffer.from(value)];
   };
   return readUsers({ entries });
 }
 
-const restored = (buckets: Buckets): AccessControl => new AccessControl(stored(buckets).inStore);
+const restoreAccess = (buckets: Buckets): AccessControl =>
+  new AccessControl(readStoredUsers(buckets).inStore);
 
 /** Removes the marker key that only this store writes, so that the backup looks like one of etcd's. */
-const ofEtcd = (buckets: Buckets): Buckets => ({
+const asEtcdBackup = (buckets: Buckets): Buckets => ({
   ...buckets,
   auth: [{ key: 'authEnabled', value: Buffer.of(1) }],
 });
@@ -49,7 +50,7 @@ const key = (name: string) => ({ key: name, rangeEnd: '' });
 
 test('two restored permissions of a role for the same range both apply, until the range is revoked', () => {
   const state = annWith([read, 'a', ''], [read, 'a', 'c'], [write, 'a', 'c']);
-  const access = restored(ofEtcd(userEntries(state, 1)));
+  const access = restoreAccess(asEtcdBackup(userEntries(state, 1)));
   const rights = () => [access.mayRead('ann', key('b')), access.mayWrite('ann', key('b'))];
   assert.deepEqual(rights(), [true, true]);
   access.revokePermission('role', { key: 'a', rangeEnd: 'c' });
@@ -58,23 +59,23 @@ test('two restored permissions of a role for the same range both apply, until th
 
 test('permission ranges that are empty in etcd grant nothing, and do not fail the restore', () => {
   const state = annWith([readWrite, '', '\0'], [readWrite, 'c', 'a'], [read, 'd', '']);
-  const access = restored(ofEtcd(userEntries(state, 1)));
+  const access = restoreAccess(asEtcdBackup(userEntries(state, 1)));
   assert.deepEqual(
     ['a', 'b', 'c', 'd'].filter((name) => access.mayRead('ann', key(name))),
     ['d'],
   );
   assert.ok(
-    restored(userEntries(state, 1)).mayRead('ann', key('a')),
+    restoreAccess(userEntries(state, 1)).mayRead('ann', key('a')),
     'in a backup of this store, the same range covers all keys',
   );
 });
 
 test('a restored user can be given a password, unless it was created as a no-password user', async () => {
-  const buckets = ofEtcd(userEntries(annWith(), 1));
-  assert.equal(restored(buckets).user('ann').password, '');
+  const buckets = asEtcdBackup(userEntries(annWith(), 1));
+  assert.equal(restoreAccess(buckets).user('ann').password, '');
   // etcd stores only the name when a password is changed to an empty one.
   const authUsers = [{ key: 'bob', value: Buffer.from('\x0a\x03bob') }];
-  const { password } = restored({ ...buckets, authUsers }).user('bob');
+  const { password } = restoreAccess({ ...buckets, authUsers }).user('bob');
   assert.notEqual(password, '');
   assert.equal(await isPassword('', password), false);
 });
@@ -86,12 +87,17 @@ test("the store's auth-enabled marker in a backup applies only until etcd change
     ...buckets,
     auth: [...(buckets['auth'] ?? []), { key, value }],
   });
-  const { inEtcd, inStore, isUnchangedSinceBackup } = stored(buckets);
+  const { inEtcd, inStore, isUnchangedSinceBackup } = readStoredUsers(buckets);
   assert.deepEqual([inEtcd.isEnabled, inStore.isEnabled], [false, true]);
   assert.deepEqual([isUnchangedSinceBackup(20), isUnchangedSinceBackup(21)], [true, false]);
-  assert.ok(!stored(withAuth('authRevision', Buffer.alloc(8, 1))).isUnchangedSinceBackup(20));
+  assert.ok(
+    !readStoredUsers(withAuth('authRevision', Buffer.alloc(8, 1))).isUnchangedSinceBackup(20),
+  );
   // In backups from versions up to 0.3.0, the auth-enabled marker contains no revisions.
   const earlier = withAuth('authEnabledInRaftwright', Buffer.of(1));
-  assert.ok(stored(earlier).inStore.isEnabled && stored(earlier).isUnchangedSinceBackup(21));
-  assert.ok(!stored({ ...earlier, authUsers: [] }).isUnchangedSinceBackup(20));
+  assert.ok(
+    readStoredUsers(earlier).inStore.isEnabled &&
+      readStoredUsers(earlier).isUnchangedSinceBackup(21),
+  );
+  assert.ok(!readStoredUsers({ ...earlier, authUsers: [] }).isUnchangedSinceBackup(20));
 });

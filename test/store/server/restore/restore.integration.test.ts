@@ -25,13 +25,13 @@ import {
 } from '../../../../src/store/server/restore/new-directory.ts';
 import { MemberState } from '../../../../src/store/server/state/member-state.ts';
 import { repositoryFile, run } from '../../../support/process.ts';
-import { StoreClient, takeBackup, writtenTo } from '../backups.ts';
+import { StoreClient, takeBackup, writeSampleData } from '../backups.ts';
 import { Members, post } from '../members.ts';
 
 const directory = mkdtempSync(join(tmpdir(), 'raftwright-restore-'));
 after(() => rmSync(directory, { recursive: true }));
 
-function stored(name: string, backup: Uint8Array): string {
+function saveFile(name: string, backup: Uint8Array): string {
   const path = join(directory, name);
   writeFileSync(path, backup);
   return path;
@@ -49,10 +49,10 @@ function writeEmpty(path: string, bootstrap: Bootstrap): Promise<void> {
 
 test('three members restore one backup, and clients notice that the revision has risen', async () => {
   const old = await StoreClient.of(await Members.start(1));
-  await writtenTo(old);
-  const path = stored('three.db', await old.backup());
+  await writeSampleData(old);
+  const path = saveFile('three.db', await old.backup());
   const before = await old.all();
-  const members = await Members.restored(3, path);
+  const members = await Members.startFromBackup(3, path);
   let first = 0;
   for (const at of [0, 1, 2]) {
     const client = await StoreClient.of(members, at);
@@ -75,7 +75,7 @@ test('three members restore one backup, and clients notice that the revision has
 
 test('only members restored from the same backup with the same options form a cluster', async () => {
   const old = await StoreClient.of(await Members.start(1));
-  const path = stored('alike.db', await old.backup());
+  const path = saveFile('alike.db', await old.backup());
   old.close();
   const clusterOf = async (...flags: readonly string[]): Promise<string> => {
     const data = mkdtempSync(join(directory, 'member-'));
@@ -98,8 +98,8 @@ test('only members restored from the same backup with the same options form a cl
 
 test('a restore can keep revisions and history', async () => {
   const old = await StoreClient.of(await Members.start(1));
-  await writtenTo(old);
-  const members = await Members.restored(1, stored('same.db', await old.backup()), [
+  await writeSampleData(old);
+  const members = await Members.startFromBackup(1, saveFile('same.db', await old.backup()), [
     '--mark-compacted=false',
   ]);
   const client = await StoreClient.of(members);
@@ -133,7 +133,7 @@ test('a restore preserves users, roles and passwords, and still enforces permiss
   await assert.rejects(takeBackup(client, await login(old.ports[0], ann)), /permission denied/);
   const backup = await takeBackup(client, await login(old.ports[0], root));
   client.close();
-  const { ports } = await Members.restored(1, stored('users.db', backup));
+  const { ports } = await Members.startFromBackup(1, saveFile('users.db', backup));
   const get = { key: 'YQ==' };
   assert.equal((await post(ports[0], 'kv/range', get)).status, 400);
   const token = await login(ports[0], ann);
@@ -145,7 +145,7 @@ test('a restore preserves users, roles and passwords, and still enforces permiss
 test('a cluster that has lost its majority is restored from the remaining data', async () => {
   const members = await Members.start(3);
   const first = await StoreClient.of(members, 0);
-  await writtenTo(first);
+  await writeSampleData(first);
   const survivor = await StoreClient.of(members, 2);
   const { kvs } = await survivor.all();
   const writing = (async () => {
@@ -153,14 +153,14 @@ test('a cluster that has lost its majority is restored from the remaining data',
   })();
   await Promise.all([members.kill(0), members.kill(1)]);
   await writing;
-  const without = (list: readonly KeyValue[]) => list.filter(({ key }) => key !== 'counter');
+  const withoutCounter = (list: readonly KeyValue[]) => list.filter(({ key }) => key !== 'counter');
   // Without a quorum, the surviving member still serves a backup, which may not have the latest writes.
-  const path = stored('survivor.db', await survivor.backup());
+  const path = saveFile('survivor.db', await survivor.backup());
   await members.kill(2);
   for (const source of [path, members.directoryOf(2)]) {
-    const restored = await Members.restored(3, source);
+    const restored = await Members.startFromBackup(3, source);
     const client = await StoreClient.of(restored, 1);
-    assert.deepEqual(without((await client.all()).kvs), kvs, source);
+    assert.deepEqual(withoutCounter((await client.all()).kvs), kvs, source);
     await client.put('works', 'again');
     client.close();
   }
@@ -169,16 +169,16 @@ test('a cluster that has lost its majority is restored from the remaining data',
 
 test('an invalid restore source is rejected with the cause, and nothing is written', async () => {
   const old = await StoreClient.of(await Members.start(1));
-  await writtenTo(old);
+  await writeSampleData(old);
   const backup = await old.backup();
   old.close();
   const withoutHash = backup.subarray(0, -32);
-  const damaged = Buffer.from(backup);
-  damaged[5000] = 99;
+  const corrupt = Buffer.from(backup);
+  corrupt[5000] = 99;
   const full = join(directory, 'full');
   mkdirSync(full);
   writeFileSync(join(full, 'precious'), '');
-  const refused = async (source: string, cause: RegExp, ...flags: readonly string[]) => {
+  const assertRestoreFails = async (source: string, cause: RegExp, ...flags: readonly string[]) => {
     const target = join(directory, 'target');
     const args = ['restore', source, '--data-dir', target, ...flags];
     const { status, stderr } = await run(repositoryFile('bin/raftwright'), args);
@@ -186,28 +186,30 @@ test('an invalid restore source is rejected with the cause, and nothing is writt
     assert.match(stderr, cause);
     assert.throws(() => rmSync(target, { recursive: true }), /ENOENT/);
   };
-  await refused(stored('empty', Buffer.alloc(0)), /empty/);
-  await refused(stored('text', Buffer.from('hello')), /not a bbolt file/);
-  await refused(stored('damaged', damaged), /do not match the SHA-256/);
-  await refused(stored('cut', backup.subarray(0, 20_000)), /damaged or truncated/);
-  await refused(stored('bare', withoutHash), /no SHA-256.*--skip-hash-check/);
-  await refused(join(directory, 'nowhere'), /ENOENT/);
-  await refused(full, /not the data directory of a member/);
-  await refused(stored('good', backup), /full is not empty/, '--data-dir', full);
-  await refused(
-    stored('good', backup),
+  await assertRestoreFails(saveFile('empty', Buffer.alloc(0)), /empty/);
+  await assertRestoreFails(saveFile('text', Buffer.from('hello')), /not a bbolt file/);
+  await assertRestoreFails(saveFile('damaged', corrupt), /do not match the SHA-256/);
+  await assertRestoreFails(saveFile('cut', backup.subarray(0, 20_000)), /damaged or truncated/);
+  await assertRestoreFails(saveFile('bare', withoutHash), /no SHA-256.*--skip-hash-check/);
+  await assertRestoreFails(join(directory, 'nowhere'), /ENOENT/);
+  await assertRestoreFails(full, /not the data directory of a member/);
+  await assertRestoreFails(saveFile('good', backup), /full is not empty/, '--data-dir', full);
+  await assertRestoreFails(
+    saveFile('good', backup),
     /must be used together/,
     '--bump-revision',
     '0',
     '--mark-compacted',
   );
-  await refused(
-    stored('good', backup),
+  await assertRestoreFails(
+    saveFile('good', backup),
     /does not contain this member's name/,
     '--initial-cluster',
     'a=http://b:1',
   );
-  const bare = await Members.restored(1, stored('bare', withoutHash), ['--skip-hash-check']);
+  const bare = await Members.startFromBackup(1, saveFile('bare', withoutHash), [
+    '--skip-hash-check',
+  ]);
   const client = await StoreClient.of(bare);
   assert.ok((await client.all()).kvs.length > 0);
   client.close();
@@ -215,7 +217,7 @@ test('an invalid restore source is rejected with the cause, and nothing is writt
 
 test('a member refuses to start in a directory whose restore was interrupted', async (t) => {
   const path = join(directory, 'interrupted');
-  const keyspace = { node: 'a', cluster: 'c', format: storedFormat.command };
+  const storeOptions = { node: 'a', cluster: 'c', format: storedFormat.command };
   const { renameSync } = fs;
   const interrupted: string[] = [];
   t.mock.method(fs, 'renameSync', (from: string, to: string) => {
@@ -231,10 +233,10 @@ test('a member refuses to start in a directory whose restore was interrupted', a
   syncBuiltinESMExports();
   assert.ok(interrupted.length > 2);
   for (const copy of interrupted) {
-    const left = new FileStore({ disk: nodeDisk(copy), ...keyspace });
-    await assert.rejects(left.loadLog(), /is missing/, copy);
+    const incomplete = new FileStore({ disk: nodeDisk(copy), ...storeOptions });
+    await assert.rejects(incomplete.loadLog(), /is missing/, copy);
   }
-  const complete = new FileStore({ disk: nodeDisk(path), ...keyspace });
+  const complete = new FileStore({ disk: nodeDisk(path), ...storeOptions });
   assert.equal((await complete.loadLog()).snapshot?.index, 1);
   await complete.close();
 });
@@ -257,7 +259,11 @@ test('restore fixes the set of members, but their addresses can change until the
   const bootstrap = { cluster: 'token', node: 'c', first: ['c'], addresses: { c: 'c:1' } };
   await writeEmpty(path, bootstrap);
   const flags = ['--data-dir', path, '--name', 'c', '--initial-cluster-token', 'token'];
-  const stated = ['--initial-cluster', 'a=http://a:1,c=http://c:2'];
-  const found = await findBootstrap(parseMemberFlags([...flags, ...stated], {}), null, realHost);
+  const clusterFlags = ['--initial-cluster', 'a=http://a:1,c=http://c:2'];
+  const found = await findBootstrap(
+    parseMemberFlags([...flags, ...clusterFlags], {}),
+    null,
+    realHost,
+  );
   assert.deepEqual(found, { ...bootstrap, addresses: { c: 'c:2' } });
 });

@@ -15,7 +15,7 @@ import {
   txnRequest,
 } from '../../../../src/store/api/kv.ts';
 import { leaseGrantRequest, leaseRequest } from '../../../../src/store/api/lease.ts';
-import { FarCluster, memberAt } from '../far-cluster.ts';
+import { memberAt, WanCluster } from '../far-cluster.ts';
 import { Load, noSpace } from './load.ts';
 
 /** The default size thresholds, scaled down by about 64. */
@@ -35,10 +35,10 @@ async function startCluster(
   size: number,
   valueBytes = 2000,
   flags: readonly string[] = [],
-  founders = size,
+  initialMembers = size,
 ) {
-  const cluster = await FarCluster.found({ size: 0, linkOf: () => ({}), thresholds, flags });
-  for (let count = 0; count < size; count++) cluster.add(founders);
+  const cluster = await WanCluster.bootstrap({ size: 0, linkOf: () => ({}), thresholds, flags });
+  for (let count = 0; count < size; count++) cluster.add(initialMembers);
   const [first, small] = [cluster.machines[0], cluster.machines.at(-1)] as [Machine, Machine];
   small.volume.capacityBytes = smallBytes;
   small.onNoSpace = () => {
@@ -48,19 +48,19 @@ async function startCluster(
   for (const machine of cluster.machines) machine.start();
   await cluster.until('bootstrap', () => cluster.machines.every(({ process }) => process?.isReady));
   // Wait for the cluster's feature level to rise.
-  await cluster.pass(500);
+  await cluster.advance(500);
   const loadAt = (machine: Machine): Load =>
     new Load(
       (path, request) => cluster.within(10_000, cluster.begin(machine, path, request)),
       valueBytes,
-      () => cluster.pass(500),
+      () => cluster.advance(500),
     );
   const problemsOf = ({ process }: Machine): string =>
     (process?.frontend?.problems.open ?? [])
       .map(({ what, remedy }) => `${what}: ${remedy}`)
       .join('\n');
-  const untilLogged = (sign: RegExp): Promise<void> =>
-    cluster.until(`${sign}`, () => cluster.world.trace.some((line) => sign.test(line)));
+  const untilLogged = (pattern: RegExp): Promise<void> =>
+    cluster.until(`${pattern}`, () => cluster.world.trace.some((line) => pattern.test(line)));
   const untilCaughtUp = (): Promise<void> =>
     cluster.until('catch-up', () => {
       const revision = small.process?.frontend?.member.machine.keys.revision;
@@ -77,11 +77,11 @@ test('a member with a full disk rejects puts and leases, and a deletion plus a c
     load.call('Lease/LeaseGrant', leaseGrantRequest.encode({ TTL: 9 })),
     noSpace,
   );
-  await cluster.pass(1000);
+  await cluster.advance(1000);
   assert.match(problemsOf(small), /alarm NOSPACE: a disk is full/);
 
   await load.freeSpace(0.8);
-  await cluster.pass(8000);
+  await cluster.advance(8000);
 
   assert.equal(problemsOf(small), '');
   assert.ok((await load.fill(1)) > 0.9 * fullBytes);
@@ -93,10 +93,10 @@ test('a deletion that returns all previous values does not fill the disk with it
   const deletion = deleteRangeRequest.encode({ key: 'key/', rangeEnd: 'key0', prevKv: true });
   await load.call('KV/DeleteRange', deletion);
   load.first = load.end;
-  await cluster.pass(1000);
+  await cluster.advance(1000);
 
   await load.compact();
-  await load.untilTaken();
+  await load.untilPutAccepted();
   await load.check();
 });
 
@@ -106,7 +106,7 @@ test('a compaction alone frees a disk that overwrites have filled with history',
     for (let at = 0; ; at = (at + 10) % 100) await load.put(at, 10);
   }, noSpace);
   await load.compact();
-  await load.untilTaken();
+  await load.untilPutAccepted();
   await load.check();
 });
 
@@ -118,7 +118,7 @@ test('without compaction, deletions are rejected before their tombstones fill th
     while (load.first < load.end) await load.delete(3 / (load.end - load.first));
   }, noSpace);
   await load.compact();
-  await load.untilTaken();
+  await load.untilPutAccepted();
   await load.check();
 });
 
@@ -131,14 +131,14 @@ test('garbage collection leaves space for rewriting tables while a read view pin
   const view = small.process.frontend.machine.keyspace.versions.view();
 
   await load.compact();
-  await cluster.pass(8000);
+  await cluster.advance(8000);
 
   const files = [...small.volume.log.files.values(), ...small.volume.tables.files.values()];
-  const leftBytes = files.reduce((left, { length }) => left - length, smallBytes);
-  assert.ok(leftBytes > smallBytes / 12, `${leftBytes}`);
+  const freeBytes = files.reduce((free, { length }) => free - length, smallBytes);
+  assert.ok(freeBytes > smallBytes / 12, `${freeBytes}`);
   assert.match(problemsOf(small), /lacks disk space to finish a compaction: enlarge/);
   view.release();
-  await load.untilTaken();
+  await load.untilPutAccepted();
   await load.check();
   await cluster.until(
     'clearing the warning',
@@ -154,18 +154,18 @@ test('a lease and its keys can be deleted even if those keys have filled the dis
   await load.call('Lease/LeaseRevoke', leaseRequest.encode({ ID: load.lease }));
   [load.first, load.lease] = [load.end, 0n];
   await load.compact();
-  await load.untilTaken();
+  await load.untilPutAccepted();
   await load.check();
 });
 
 test('a follower with a full disk blocks no puts, and becomes ready once it gets the space that it reports needing', async () => {
   const { cluster, first, small, load, problemsOf, untilCaughtUp } = await startCluster(3);
-  const need = (): string | undefined =>
+  const neededKilobytes = (): string | undefined =>
     /needs at least ([\d.]+) kB/.exec(small.conditions.map(({ cause }) => cause).join())?.[1];
-  while (need() === undefined) {
+  while (neededKilobytes() === undefined) {
     assert.ok(load.end < 200, 'the follower must report how much space it needs');
     assert.ok(await load.add(1));
-    await cluster.pass(200);
+    await cluster.advance(200);
   }
   assert.equal(problemsOf(first), '');
   assert.doesNotMatch(problemsOf(small), /NOSPACE/);
@@ -173,8 +173,8 @@ test('a follower with a full disk blocks no puts, and becomes ready once it gets
 
   // The member cannot know how much data it has missed, so it may ask for more disk space several times.
   for (let round = 0; round < 3; round++) {
-    small.volume.capacityBytes += Math.ceil(1000 * Number(need() ?? 0));
-    await cluster.pass(6000);
+    small.volume.capacityBytes += Math.ceil(1000 * Number(neededKilobytes() ?? 0));
+    await cluster.advance(6000);
   }
   await untilCaughtUp();
   assert.deepEqual(small.process?.frontend?.services.health.readinessBlockers, []);
@@ -183,7 +183,7 @@ test('a follower with a full disk blocks no puts, and becomes ready once it gets
 test('a leader with a full disk transfers leadership once, and no put is rejected', async () => {
   const { cluster, small, load } = await startCluster(3);
   void memberAt(cluster.byRole[0]).replica.transferLeadership(asNodeId(small.name));
-  await cluster.pass(1000);
+  await cluster.advance(1000);
   assert.equal(cluster.byRole[0], small);
   const { raftTerm } = memberAt(small);
   while (load.end < 200) assert.ok(await load.add(1));
@@ -193,16 +193,16 @@ test('a leader with a full disk transfers leadership once, and no put is rejecte
 
 test('puts are rejected while the quorum depends on a voter with a full disk', async () => {
   const { cluster, first, load, problemsOf } = await startCluster(3);
-  const away = cluster.machines[1] as Machine;
-  away.kill(false);
-  await cluster.pass(5000);
+  const stopped = cluster.machines[1] as Machine;
+  stopped.kill(false);
+  await cluster.advance(5000);
   await load.fill(1);
-  await cluster.pass(1000);
+  await cluster.advance(1000);
   assert.match(problemsOf(first), /alarm NOSPACE.*give n3 more space/);
   await load.freeSpace(0.5);
   await load.fill(1);
-  away.start();
-  await load.untilTaken();
+  stopped.start();
+  await load.untilPutAccepted();
 });
 
 test('at feature level 0, a deletion that needs too much space is rejected, and the advice in the error works', async () => {
@@ -215,7 +215,7 @@ test('at feature level 0, a deletion that needs too much space is rejected, and 
     await load.delete(Math.min(1, 3 / (load.end - load.first)));
     await load.compact();
   }
-  await load.untilTaken();
+  await load.untilPutAccepted();
   assert.ok((await load.fill(1)) > 0.8 * fullBytes);
 });
 
@@ -230,7 +230,7 @@ test('values written through the election API are subject to the same disk limit
     }
   }, noSpace);
   await load.compact();
-  await load.untilTaken();
+  await load.untilPutAccepted();
 });
 
 test('a single deletion frees a disk filled by a few very long keys', async () => {
@@ -242,25 +242,25 @@ test('a single deletion frees a disk filled by a few very long keys', async () =
 });
 
 /** A cluster whose small member has missed more keys than it has room for. */
-async function leftBehind(missed: 'entries' | 'tables') {
-  const founded = await startCluster(3);
-  const { cluster, small, load, untilLogged } = founded;
+async function startWithLaggingMember(missed: 'entries' | 'tables') {
+  const started = await startCluster(3);
+  const { cluster, small, load, untilLogged } = started;
   while (load.end < 80) assert.ok(await load.add(1));
-  await founded.untilCaughtUp();
+  await started.untilCaughtUp();
   small.kill(false);
-  await cluster.pass(7000);
+  await cluster.advance(7000);
   const keys = { entries: 50, tables: 250 }[missed];
   for (let added = 0; added < keys; added += 10) assert.ok(await load.add(10));
   small.start();
   await untilLogged(new RegExp(`n3 logs: this member lacks disk space for the leader's ${missed}`));
-  return founded;
+  return started;
 }
 
 for (const missed of ['entries', 'tables'] as const) {
   test(`the cluster continues without a follower that lacks disk space for ${missed}`, async () => {
-    const { cluster, small, load, untilCaughtUp } = await leftBehind(missed);
+    const { cluster, small, load, untilCaughtUp } = await startWithLaggingMember(missed);
     const { process } = small;
-    await cluster.pass(1000);
+    await cluster.advance(1000);
     assert.ok(await load.add(1));
 
     small.volume.capacityBytes = 10 * smallBytes;
@@ -269,7 +269,7 @@ for (const missed of ['entries', 'tables'] as const) {
   });
 
   test(`a follower that lacks disk space for ${missed} catches up after the keys are deleted`, async () => {
-    const { small, load, untilCaughtUp } = await leftBehind(missed);
+    const { small, load, untilCaughtUp } = await startWithLaggingMember(missed);
     const { process } = small;
     await load.freeSpace(1);
     await load.compact();
@@ -281,7 +281,7 @@ for (const missed of ['entries', 'tables'] as const) {
 test("a follower's disk space check for a snapshot includes cached command results as well as SSTables", async () => {
   const { cluster, first, small, load, untilLogged, untilCaughtUp } = await startCluster(3);
   small.kill(false);
-  await cluster.pass(7000);
+  await cluster.advance(7000);
   for (let added = 0; added < 280; added += 10) assert.ok(await load.add(10));
   await load.freeSpace(0.75);
   await load.call('Maintenance/Defragment', new Uint8Array(0));
@@ -296,7 +296,7 @@ test("a follower's disk space check for a snapshot includes cached command resul
   await cluster.until('restart', () => other.process?.isReady === true);
   for (let round = 0; round < 3; round++) {
     for (const machine of [first, other]) memberAt(machine).renewSnapshot(true);
-    await cluster.pass(1000);
+    await cluster.advance(1000);
   }
 
   small.start();
@@ -308,7 +308,7 @@ test("a follower's disk space check for a snapshot includes cached command resul
 test('a follower appends entries in smaller batches if they do not all fit on its disk at once', async () => {
   const { cluster, small, load, untilCaughtUp } = await startCluster(3);
   small.kill(false);
-  await cluster.pass(7000);
+  await cluster.advance(7000);
   for (let added = 0; added < 45; added++) assert.ok(await load.add(1));
   small.volume.capacityBytes = 200_000;
   small.start();
@@ -324,11 +324,11 @@ test('deleting a range a second time is rejected on a full disk until the histor
   load.first = load.end;
   small.volume.capacityBytes += smallBytes / 4;
   // One small put may fit before the member has seen the new space.
-  await cluster.pass(1000);
+  await cluster.advance(1000);
   await load.fill(10);
   await assert.rejects(load.call('KV/DeleteRange', all), noSpace);
   await load.compact();
-  await load.untilTaken();
+  await load.untilPutAccepted();
   await load.freeSpace(1);
 });
 
@@ -342,7 +342,7 @@ test('deleted keys whose removal needs a second compaction do not count against 
   await load.freeSpace(1);
   assert.ok(deferred.isPostponed);
   await load.compact();
-  await load.untilTaken();
+  await load.untilPutAccepted();
   assert.ok(!deferred.isPostponed);
 });
 
@@ -356,41 +356,45 @@ async function withTinyValuesDeleted(flags: readonly string[]) {
     const key = `key/${createHash('sha512').update(`${count++}`).digest('hex')}`;
     return requestOp.create({ requestPut: putRequest.create({ key }) });
   };
-  const isTaken = (): Promise<boolean> =>
+  const isPutAccepted = (): Promise<boolean> =>
     load
       .call('KV/Txn', txnRequest.encode({ success: Array.from({ length: 10 }, put) }))
       .then(Boolean, () => false);
-  while (await isTaken()) {
-    while (await isTaken());
+  while (await isPutAccepted()) {
+    while (await isPutAccepted());
     if (flags.length === 0) await load.compact();
-    await cluster.pass(2000);
+    await cluster.advance(2000);
   }
   await load.call('KV/DeleteRange', deleteRangeRequest.encode({ key: 'key/', rangeEnd: 'key0' }));
-  return { cluster, load, isTaken };
+  return { cluster, load, isTaken: isPutAccepted };
 }
 
 test('a full disk still admits a put if a new revision is needed to compact the tombstones', async () => {
-  const { cluster, load, isTaken } = await withTinyValuesDeleted([]);
+  const { cluster, load, isTaken: isPutAccepted } = await withTinyValuesDeleted([]);
   await load.compact();
-  await cluster.pass(10_000);
-  await load.untilTaken();
+  await cluster.advance(10_000);
+  await load.untilPutAccepted();
   await load.compact();
-  await load.untilTaken();
-  for (let round = 0; round < 10; round++) assert.ok(await isTaken());
+  await load.untilPutAccepted();
+  for (let round = 0; round < 10; round++) assert.ok(await isPutAccepted());
 });
 
 test('automatic compaction for space runs both compactions that are needed to drop the tombstones', async () => {
-  const { cluster, load, isTaken } = await withTinyValuesDeleted(['--auto-compaction-mode=space']);
-  await cluster.pass(10_000);
-  await load.untilTaken();
-  await cluster.pass(10_000);
-  for (let round = 0; round < 10; round++) assert.ok(await isTaken());
+  const {
+    cluster,
+    load,
+    isTaken: isPutAccepted,
+  } = await withTinyValuesDeleted(['--auto-compaction-mode=space']);
+  await cluster.advance(10_000);
+  await load.untilPutAccepted();
+  await cluster.advance(10_000);
+  for (let round = 0; round < 10; round++) assert.ok(await isPutAccepted());
 });
 
 test('a member with neither free nor reserved disk space serves reads, and resumes writes when space is added', async () => {
   const { cluster, small, load, problemsOf } = await startCluster(1);
   assert.ok(await load.add(10));
-  await cluster.pass(1000);
+  await cluster.advance(1000);
   const { volume } = small;
   const reserve = volume.folder(`${volume.dataDir}/reserve`);
   // Fill the disk twice, because the first time the member can still free space by deleting an old WAL segment.
@@ -398,7 +402,7 @@ test('a member with neither free nor reserved disk space serves reads, and resum
     for (const name of [...reserve.files.keys()])
       volume.remove(`${volume.dataDir}/reserve/${name}`);
     volume.fill(false);
-    await cluster.pass(ms);
+    await cluster.advance(ms);
   }
 
   assert.match(problemsOf(small), /alarm NOSPACE.*enlarge the file system/);
@@ -406,7 +410,7 @@ test('a member with neither free nor reserved disk space serves reads, and resum
   await load.check();
 
   volume.release();
-  await load.untilTaken();
+  await load.untilPutAccepted();
   await load.freeSpace(1);
 });
 
@@ -416,13 +420,13 @@ test('a member that loses all free space waits, reports what it needs, and resum
   await load.put(0, 5);
   volume.fill(true);
   memberAt(small).renewSnapshot();
-  await cluster.pass(30_000);
+  await cluster.advance(30_000);
   assert.match(problemsOf(small), /waiting for space: stop any program that fills the disk/);
   await assert.rejects(load.delete(1), noSpace);
   await load.call('KV/Range', rangeRequest.encode({ key: 'key/', serializable: true }));
 
   volume.release();
-  await load.untilTaken();
+  await load.untilPutAccepted();
   await load.check();
   assert.equal(small.process, process);
 });

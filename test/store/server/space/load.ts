@@ -45,14 +45,14 @@ export class Load {
   }
 
   /** Puts `count` new keys. Returns false if they are rejected for lack of space. */
-  async add(count: number, repeats = 20): Promise<boolean> {
+  async add(count: number, retries = 20): Promise<boolean> {
     try {
       await this.put(this.end, count);
       return true;
     } catch (error) {
       // Retry as clients do, because on slow hardware the write may time out while the member is still freeing space.
-      if (repeats > 0 && /too many requests/.test(String(error)))
-        return this.add(count, repeats - 1);
+      if (retries > 0 && /too many requests/.test(String(error)))
+        return this.add(count, retries - 1);
       assert.match(String(error), noSpace);
       return false;
     }
@@ -64,16 +64,16 @@ export class Load {
     return (this.end - this.first) * this.#valueBytes;
   }
 
-  async untilTaken(): Promise<void> {
-    for (let left = maxPauses; !(await this.add(1)); left--) {
-      assert.ok(left > 0, 'puts are still rejected');
+  async untilPutAccepted(): Promise<void> {
+    for (let pausesLeft = maxPauses; !(await this.add(1)); pausesLeft--) {
+      assert.ok(pausesLeft > 0, 'puts are still rejected');
       await this.#pause();
     }
   }
 
   /** Deletes the oldest keys. */
-  async delete(share: number): Promise<void> {
-    const end = this.first + Math.ceil(share * (this.end - this.first));
+  async delete(fraction: number): Promise<void> {
+    const end = this.first + Math.ceil(fraction * (this.end - this.first));
     const range = { key: keyOf(this.first), rangeEnd: keyOf(end) };
     await this.call('KV/DeleteRange', kv.deleteRangeRequest.encode(range));
     this.first = end;
@@ -95,11 +95,11 @@ export class Load {
   }
 
   /** Reads, deletes, compacts, and waits until a put is accepted. */
-  async freeSpace(share: number): Promise<void> {
+  async freeSpace(fraction: number): Promise<void> {
     await this.check();
-    await this.delete(share);
+    await this.delete(fraction);
     await this.compact();
-    await this.untilTaken();
+    await this.untilPutAccepted();
     await this.check();
   }
 }

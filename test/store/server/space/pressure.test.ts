@@ -10,11 +10,16 @@ import { defaultThresholds } from '../../../../src/store/tuning/thresholds.ts';
 const mebibyte = 2 ** 20;
 
 /** Computes the disk pressure decision for a member with 200 MiB of data. */
-function decideWith(freeMebibytes: number, more: Partial<Measurements> = {}) {
+function decideWith(freeMebibytes: number, overrides: Partial<Measurements> = {}) {
   const [freeBytes, dataBytes] = [freeMebibytes * mebibyte, 200 * mebibyte];
   const sizes = { freeBytes, availableBytes: freeBytes, dataBytes, ownBytes: dataBytes };
-  const found = { ...emptyMeasurements, ...sizes, largestTableBytes: 4 * mebibyte, ...more };
-  const decision = decide(found, defaultThresholds);
+  const measurements = {
+    ...emptyMeasurements,
+    ...sizes,
+    largestTableBytes: 4 * mebibyte,
+    ...overrides,
+  };
+  const decision = decide(measurements, defaultThresholds);
   const due = Object.entries(decision.actions).flatMap(([action, isDue]) => (isDue ? action : []));
   return { ...decision, due };
 }
@@ -52,8 +57,8 @@ test('garbage collection alternates with table rewrites only when disk space is 
 });
 
 test('a leader shrinks its SSTables to help a follower with a full disk, but does not delete its own quarantined files', () => {
-  const found = { behind: 'follower', garbage: 'collected', releasableBytes: 1 } as const;
-  assert.deepEqual(decideWith(2000, found).due, ['snapshot', 'reclaimSpace']);
+  const measurements = { behind: 'follower', garbage: 'collected', releasableBytes: 1 } as const;
+  assert.deepEqual(decideWith(2000, measurements).due, ['snapshot', 'reclaimSpace']);
 });
 
 test('ballast files grow into free disk space, and probe for a raised disk quota while the member is idle or rejects puts', () => {

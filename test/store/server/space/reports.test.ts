@@ -17,7 +17,10 @@ const reportOf = (putBytes: number) => ({
 });
 
 /** Member a's view of the free disk space of voters a, b and c. Voters missing from `freeBytesByNode` have plenty. */
-function reportsOf(rooms: Record<string, number>, connectedMs: Record<string, number | null> = {}) {
+function reportsOf(
+  freeBytesByNode: Record<string, number>,
+  connectedMs: Record<string, number | null> = {},
+) {
   const membership = { voters: ['a', 'b', 'c'], outgoing: [], learners: ['d'] };
   const replica = { leader: 'a', status: () => ({ membership }) };
   const reports = new SpaceReports({
@@ -25,7 +28,8 @@ function reportsOf(rooms: Record<string, number>, connectedMs: Record<string, nu
     guard: { connectedMs: (node: string) => (node in connectedMs ? connectedMs[node] : 9000) },
     clock: { now: () => 0 },
   } as unknown as ReportsOptions);
-  for (const [node, room] of Object.entries(rooms)) reports.note(node, reportOf(room));
+  for (const [node, freeBytes] of Object.entries(freeBytesByNode))
+    reports.note(node, reportOf(freeBytes));
   const put = (bytes = 10, call = { isOver: false }): number =>
     reports.ask({ bytes, rangeBytes: 0 }, true, call);
   return { reports, replica, put };

@@ -66,7 +66,7 @@ export class SmallDisk {
   }
 
   /** Fills all free space with a file, as another program might. */
-  takeRest(): void {
+  fillFreeSpace(): void {
     const file = openSync(join(this.path, 'other'), 'a');
     try {
       for (const chunk = Buffer.alloc(2 ** 20); ; ) writeSync(file, chunk);
@@ -77,7 +77,7 @@ export class SmallDisk {
     }
   }
 
-  /** Frees the space that `takeRest` filled. */
+  /** Frees the space that `fillFreeSpace` filled. */
   release(): void {
     rmSync(join(this.path, 'other'));
   }

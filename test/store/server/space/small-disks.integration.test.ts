@@ -52,17 +52,17 @@ test(
 
     for (let round = 0; round < 2; round++) {
       await members.kill(0, round === 0 ? 'SIGKILL' : 'SIGTERM');
-      disk.takeRest();
+      disk.fillFreeSpace();
       await members.restart(0);
       await load.freeSpace(0.4);
       await load.fill(10);
     }
 
     disk.release();
-    await load.untilTaken();
+    await load.untilPutAccepted();
     await load.fill(10);
     await disk.resize(128 * megabyte);
-    await load.untilTaken();
+    await load.untilPutAccepted();
   },
 );
 
@@ -82,7 +82,7 @@ test(
     await disk.resize(256 * megabyte);
 
     await members.untilLogged(0, /ready to serve client requests/);
-    await load.untilTaken();
+    await load.untilPutAccepted();
     await load.check();
   },
 );
@@ -119,7 +119,7 @@ deepTest(
     const load = loadAt(members, 0, 100_000);
     assert.ok((await load.fill(1)) > 48 * megabyte);
     await members.kill(0);
-    for (const disk of [data, log]) disk.takeRest();
+    for (const disk of [data, log]) disk.fillFreeSpace();
     await members.restart(0);
     await load.freeSpace(0.5);
   },
@@ -135,9 +135,9 @@ for (const [megabytes, valueBytes, keysAtOnce] of [
   deepTest(name, needsSmallDisk, async () => {
     const members = await startOn([await SmallDisk.mount(megabytes)]);
     const load = loadAt(members, 0, valueBytes);
-    for (const share of [0.5, 1]) {
+    for (const fraction of [0.5, 1]) {
       await load.fill(keysAtOnce);
-      await load.freeSpace(share);
+      await load.freeSpace(fraction);
     }
     assert.doesNotMatch(members.logOf(0), /ENOSPC|used up/);
   });
@@ -146,9 +146,9 @@ for (const [megabytes, valueBytes, keysAtOnce] of [
 deepTest('three members recover after filling a shared disk', needsSmallDisk, async () => {
   const disk = await SmallDisk.mount(96);
   const load = loadAt(await startOn([disk, disk, disk]), 0, 20_000);
-  for (const share of [0.5, 1]) {
+  for (const fraction of [0.5, 1]) {
     await load.fill(10);
-    await load.freeSpace(share);
+    await load.freeSpace(fraction);
   }
 });
 
@@ -160,15 +160,15 @@ deepTest(
     const members = await startOn([disk]);
     const load = loadAt(members, 0, 10_000);
     for (let round = 0; round < 10; round++) await load.add(100);
-    const taking = setInterval(() => disk.takeRest(), 5);
-    after(() => clearInterval(taking));
+    const fillTimer = setInterval(() => disk.fillFreeSpace(), 5);
+    after(() => clearInterval(fillTimer));
     await load.fill(1);
     await members.untilLogged(0, /needs at least.*move files of other programs away/);
 
-    clearInterval(taking);
+    clearInterval(fillTimer);
     disk.release();
 
-    await load.untilTaken();
+    await load.untilPutAccepted();
     await load.freeSpace(0.5);
   },
 );

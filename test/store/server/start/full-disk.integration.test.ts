@@ -13,7 +13,7 @@ const waiting = /the member waits for disk space.*ENOSPC.*at least [\d.]+ ?Mi?B/
 
 async function onFullDisk() {
   const disk = await SmallDisk.mount(64);
-  disk.takeRest();
+  disk.fillFreeSpace();
   const members = await Members.unstarted(1);
   members.setFlags(0, '--data-dir', join(disk.path, 'n0'));
   return { disk, members };

@@ -58,17 +58,17 @@ test('a member that cannot read its identity at startup closes the audit log', {
 });
 
 test("a member's components close once and in a fixed order, even if one of them fails", async () => {
-  const life = new Lifetime({ flags: parseMemberFlags([], {}), host: realHost, log });
+  const lifetime = new Lifetime({ flags: parseMemberFlags([], {}), host: realHost, log });
   const closed: string[] = [];
   for (const part of ['state', 'logStore', 'peers', 'guard', 'links', 'frontend'] as const) {
-    life.onShutdown(part, async () => {
+    lifetime.onShutdown(part, async () => {
       closed.push(part);
       if (part === 'guard') throw new Error('the disk is gone');
     });
   }
 
-  await Promise.all([life.end(), life.end()]);
+  await Promise.all([lifetime.end(), lifetime.end()]);
 
   assert.deepEqual(closed, ['peers', 'frontend', 'links', 'guard', 'state', 'logStore']);
-  assert.equal(await life.ended, 'the disk is gone');
+  assert.equal(await lifetime.ended, 'the disk is gone');
 });

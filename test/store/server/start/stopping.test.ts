@@ -2,11 +2,11 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { Machine } from '../../../../src/lab/simulate/store/machine.ts';
 import { putRequest, rangeRequest, rangeResponse } from '../../../../src/store/api/kv.ts';
-import { FarCluster, memberAt } from '../far-cluster.ts';
+import { memberAt, WanCluster } from '../far-cluster.ts';
 
 async function startCluster(size: number) {
   const thresholds = { segmentBytes: 50_000, leastFileBytes: 1000, reserveBytes: 50_000 };
-  const cluster = await FarCluster.found({ size, linkOf: () => ({}), thresholds });
+  const cluster = await WanCluster.bootstrap({ size, linkOf: () => ({}), thresholds });
   const all = rangeRequest.encode({ key: '\0', rangeEnd: '\0' });
   return {
     cluster,

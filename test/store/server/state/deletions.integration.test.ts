@@ -14,7 +14,7 @@ import { isDeep } from '../../../support/tiers.ts';
 import { keyspaceInMemory } from '../../mvcc/in-memory.ts';
 import { compareOf, operationOf, putOf, rangeOf, txnOf } from '../../mvcc/requests.ts';
 import { raiseLevelCommand } from '../raise-level.ts';
-import { visible } from '../store-commands.ts';
+import { visibleState } from '../store-commands.ts';
 
 type Operation = ReturnType<typeof operationOf>;
 
@@ -32,7 +32,7 @@ const compaction = (revision: number): Uint8Array =>
 
 const options = { memtableBytes: 100_000, cacheBytes: 50_000, shortKeys: 2 };
 
-class Twins {
+class MachinePair {
   readonly #disk = new MemoryDisk();
   readonly events: string[] = [];
   #state = new MemberState(this.#disk, {
@@ -43,12 +43,12 @@ class Twins {
   readonly reference = new StoreMachine(keyspaceInMemory);
 
   /** Starts an on-disk and an in-memory state machine, both with the keys k100 to k199. */
-  static async start(): Promise<Twins> {
-    const twins = new Twins();
-    await twins.#state.open(null);
-    await twins.apply(raiseLevelCommand);
-    await twins.apply(txn(Array.from({ length: 100 }, (_, at) => put(`k${100 + at}`))));
-    return twins;
+  static async start(): Promise<MachinePair> {
+    const pair = new MachinePair();
+    await pair.#state.open(null);
+    await pair.apply(raiseLevelCommand);
+    await pair.apply(txn(Array.from({ length: 100 }, (_, at) => put(`k${100 + at}`))));
+    return pair;
   }
 
   async apply(command: Uint8Array): Promise<void> {
@@ -70,11 +70,11 @@ class Twins {
    * Asserts that both state machines have the same contents. Sizes are ignored: they differ until garbage is collected.
    */
   async assertSame(): Promise<void> {
-    const seen = async (machine: StoreMachine): Promise<object> => ({
-      ...((await visible(machine)) as object),
+    const contentsOf = async (machine: StoreMachine): Promise<object> => ({
+      ...((await visibleState(machine)) as object),
       bytes: 0,
     });
-    assert.deepEqual(await seen(this.machine), await seen(this.reference));
+    assert.deepEqual(await contentsOf(this.machine), await contentsOf(this.reference));
   }
 
   async collect(): Promise<void> {
@@ -85,12 +85,12 @@ class Twins {
 
   async finish(): Promise<void> {
     await this.collect();
-    assert.deepEqual(await visible(this.machine), await visible(this.reference));
+    assert.deepEqual(await visibleState(this.machine), await visibleState(this.reference));
     await this.#state.close();
   }
 }
 
-const forms = {
+const cases = {
   'returns its pairs': [deletion('k', 'l', true)],
   'runs between other writes': [txn([put('z'), remove('k15', 'l'), remove('k', 'k15'), put('a')])],
   'has a key that its transaction reads': [
@@ -104,87 +104,91 @@ const forms = {
   ],
 };
 
-for (const [form, commands] of Object.entries(forms)) {
-  test(`keys are removed in the background for a range deletion that ${form}`, async () => {
-    const twins = await Twins.start();
-    twins.events.length = 0;
-    for (const command of commands) await twins.apply(command);
-    const left = await twins.machine.keyspace.versions.view().live.count(everything);
+for (const [description, commands] of Object.entries(cases)) {
+  test(`keys are removed in the background for a range deletion that ${description}`, async () => {
+    const pair = await MachinePair.start();
+    pair.events.length = 0;
+    for (const command of commands) await pair.apply(command);
+    const remaining = await pair.machine.keyspace.versions.view().live.count(everything);
     assert.ok(
-      left >= 99 && twins.events.includes('garbage'),
-      `${left} keys are left for the background`,
+      remaining >= 99 && pair.events.includes('garbage'),
+      `${remaining} keys are left for the background`,
     );
-    await twins.restart();
-    await twins.assertSame();
-    await twins.finish();
-    assert.ok(twins.machine.keyspace.collectedBytes > 0, 'the moved values count as collected');
+    await pair.restart();
+    await pair.assertSame();
+    await pair.finish();
+    assert.ok(pair.machine.keyspace.collectedBytes > 0, 'the moved values count as collected');
   });
 }
 
 test('a very large deletion writes nothing until it is compacted, also after a restart', async () => {
-  const twins = await Twins.start();
-  await twins.apply(txn(Array.from({ length: 10_000 }, (_, at) => put(`m${at}`))));
-  await twins.apply(deletion('m', 'n'));
-  await twins.apply(deletion('k', 'l'));
-  await twins.restart();
-  await twins.collect();
-  const { deferred, versions, revision } = twins.machine.keyspace;
+  const pair = await MachinePair.start();
+  await pair.apply(txn(Array.from({ length: 10_000 }, (_, at) => put(`m${at}`))));
+  await pair.apply(deletion('m', 'n'));
+  await pair.apply(deletion('k', 'l'));
+  await pair.restart();
+  await pair.collect();
+  const { deferred, versions, revision } = pair.machine.keyspace;
   assert.equal(await versions.view().old.count(everything), 200, 'only the small deletion has run');
-  await twins.apply(compaction(revision));
-  await twins.finish();
+  await pair.apply(compaction(revision));
+  await pair.finish();
   assert.ok(deferred.isEmpty);
 });
 
 test('a very large range deletion can still be deferred while many small ones are pending', async () => {
-  const twins = await Twins.start();
-  await twins.apply(txn(Array.from({ length: 10_000 }, (_, at) => put(`m${at}`))));
+  const pair = await MachinePair.start();
+  await pair.apply(txn(Array.from({ length: 10_000 }, (_, at) => put(`m${at}`))));
   const puts = Array.from({ length: 100 }, (_, at) => put(`k${100 + at}x`));
-  await twins.apply(txn([...puts, remove('k', 'n')]));
-  const { versions, revision } = twins.machine.keyspace;
+  await pair.apply(txn([...puts, remove('k', 'n')]));
+  const { versions, revision } = pair.machine.keyspace;
   assert.equal(await versions.view().live.count({ from: 'm', to: 'n' }), 10_000);
-  await twins.apply(compaction(revision));
-  await twins.finish();
+  await pair.apply(compaction(revision));
+  await pair.finish();
 });
 
 test('the database size stays correct when a transaction deletes a key twice', async () => {
-  const twins = await Twins.start();
-  await twins.apply(txn([remove('k199', '\0'), put('k199'), remove('k199', '\0')]));
-  await twins.apply(txn([put('a')]));
-  await twins.apply(compaction(twins.reference.keyspace.revision));
-  await twins.finish();
+  const pair = await MachinePair.start();
+  await pair.apply(txn([remove('k199', '\0'), put('k199'), remove('k199', '\0')]));
+  await pair.apply(txn([put('a')]));
+  await pair.apply(compaction(pair.reference.keyspace.revision));
+  await pair.finish();
 });
 
 for (let seed = 1; seed <= (isDeep ? 12 : 3); seed++) {
   test(`overlapping deferred deletions match the in-memory model across restarts, seed ${seed}`, async () => {
     const random = createRandom(seed);
-    const draw = (below: number): number => nextInteger(random, 0, below);
-    const drawKey = (): string => `k${100 + draw(100)}`;
-    const drawRange = (key = drawKey()): [string, string] => [
+    const randomBelow = (below: number): number => nextInteger(random, 0, below);
+    const randomKey = (): string => `k${100 + randomBelow(100)}`;
+    const randomRange = (key = randomKey()): [string, string] => [
       key,
-      ['', '\0', `${key}\0`][draw(12)] ?? drawKey(),
+      ['', '\0', `${key}\0`][randomBelow(12)] ?? randomKey(),
     ];
-    const twins = await Twins.start();
-    const drawRevision = (): number => Math.max(1, twins.reference.keyspace.revision - draw(4));
-    const drawOperation = (key: string): Operation => {
-      const kind = draw(12);
-      if (kind === 0) return remove(...drawRange(), draw(3) === 0);
-      if (kind > 1) return put(key, 'v'.repeat(draw(1200)));
-      const options = { revision: draw(2) * drawRevision(), countOnly: draw(3) === 0 };
-      return operationOf({ requestRange: rangeOf(...drawRange(), options) });
+    const pair = await MachinePair.start();
+    const randomRevision = (): number =>
+      Math.max(1, pair.reference.keyspace.revision - randomBelow(4));
+    const randomOperation = (key: string): Operation => {
+      const kind = randomBelow(12);
+      if (kind === 0) return remove(...randomRange(), randomBelow(3) === 0);
+      if (kind > 1) return put(key, 'v'.repeat(randomBelow(1200)));
+      const options = {
+        revision: randomBelow(2) * randomRevision(),
+        countOnly: randomBelow(3) === 0,
+      };
+      return operationOf({ requestRange: rangeOf(...randomRange(), options) });
     };
     for (let step = 0; step < 60; step++) {
-      const { keyspace } = twins.machine;
-      keyspace.deferred.shouldAwait = () => draw(2) === 0;
-      const background = stepByStep(keyspace.collect(1 + draw(5)), () => null);
+      const { keyspace } = pair.machine;
+      keyspace.deferred.shouldAwait = () => randomBelow(2) === 0;
+      const background = stepByStep(keyspace.collect(1 + randomBelow(5)), () => null);
       // A transaction may put each key once.
-      const keys = new Set(Array.from({ length: 1 + draw(30) }, drawKey));
-      await twins.apply(txn([...keys].map(drawOperation)));
+      const keys = new Set(Array.from({ length: 1 + randomBelow(30) }, randomKey));
+      await pair.apply(txn([...keys].map(randomOperation)));
       await background;
-      if (draw(6) === 0) await twins.apply(compaction(drawRevision()));
-      if (draw(10) === 0) await twins.restart();
-      await twins.assertSame();
+      if (randomBelow(6) === 0) await pair.apply(compaction(randomRevision()));
+      if (randomBelow(10) === 0) await pair.restart();
+      await pair.assertSame();
     }
-    await twins.apply(compaction(twins.reference.keyspace.revision));
-    await twins.finish();
+    await pair.apply(compaction(pair.reference.keyspace.revision));
+    await pair.finish();
   });
 }

@@ -16,37 +16,37 @@ const turn = (): Promise<void> => new Promise((resolve) => setImmediate(resolve)
 
 test('cached range counts stay exact while keys are added and deleted', async () => {
   const random = createRandom(7);
-  const draw = (below: number): number => nextInteger(random, 0, below);
+  const randomBelow = (below: number): number => nextInteger(random, 0, below);
   const keyAt = (number: number): string => `key ${String(number).padStart(6, '0')}`;
   const keys = new MemoryMap<true>();
   const engine = await Engine.open(new MemoryDisk());
   const versions = new EngineVersions({ engine });
   const revisions = { createRevision: 1, modRevision: 1, version: 1 };
-  const change = (...numbers: readonly number[]): void => {
+  const toggle = (...numbers: readonly number[]): void => {
     for (const key of numbers.map(keyAt)) {
-      const isThere = keys.get(key) !== undefined;
-      if (isThere) for (const map of [keys, versions.live]) map.delete(key);
+      const exists = keys.get(key) !== undefined;
+      if (exists) for (const map of [keys, versions.live]) map.delete(key);
       else {
         versions.live.set(key, { key, value: '', lease: 0n, ...revisions }, true);
         keys.set(key, true);
       }
     }
   };
-  const drawRange = (most: number): KeyRange => {
-    const from = draw(most);
-    const to = draw(5) === 0 ? null : keyAt(from + draw(most - from) + 1);
-    return { from: draw(5) === 0 ? '' : keyAt(from), to };
+  const randomRange = (keyLimit: number): KeyRange => {
+    const from = randomBelow(keyLimit);
+    const to = randomBelow(5) === 0 ? null : keyAt(from + randomBelow(keyLimit - from) + 1);
+    return { from: randomBelow(5) === 0 ? '' : keyAt(from), to };
   };
   const open: { live: View<unknown>; range: KeyRange; expected: number }[] = [];
   for (let step = 0; step < 100; step++) {
     // Keys are appended, inserted between others, and deleted in bulk.
-    const most = 1000 + 300 * step;
-    if (step % 50 === 49) for (let at = 0; at < most; at += 2) change(at);
+    const keyLimit = 1000 + 300 * step;
+    if (step % 50 === 49) for (let at = 0; at < keyLimit; at += 2) toggle(at);
     for (let at = 0; at < 300; at += 2) {
-      if (step % 3 === 0) change(most + at, most + at + 1);
-      else change(draw(most), draw(most));
+      if (step % 3 === 0) toggle(keyLimit + at, keyLimit + at + 1);
+      else toggle(randomBelow(keyLimit), randomBelow(keyLimit));
     }
-    const range = drawRange(most);
+    const range = randomRange(keyLimit);
     const expected = keys.count(range);
     const { live } = versions.view();
     open.push({ live, range, expected });

@@ -5,13 +5,14 @@ import { compress, decompress, maxInputBytes } from '../../../../src/store/serve
 import { valueFormat } from '../../../../src/store/server/state/records.ts';
 
 /** Generates compressible text: random bytes mixed with short and long repeats. */
-function drawText(random: Random, length: number): string {
-  const draw = (below: number): number => nextInteger(random, 0, below);
+function randomText(random: Random, length: number): string {
+  const randomBelow = (below: number): number => nextInteger(random, 0, below);
   let text = '';
   while (text.length < length) {
-    const count = 1 + draw(draw(4) === 0 ? 600 : 20);
-    if (text !== '' && draw(2) === 0) text += ''.padEnd(count, text.slice(draw(text.length)));
-    else text += String.fromCharCode(...Array.from({ length: count }, () => draw(256)));
+    const count = 1 + randomBelow(randomBelow(4) === 0 ? 600 : 20);
+    if (text !== '' && randomBelow(2) === 0)
+      text += ''.padEnd(count, text.slice(randomBelow(text.length)));
+    else text += String.fromCharCode(...Array.from({ length: count }, () => randomBelow(256)));
   }
   return text.slice(0, length);
 }
@@ -20,7 +21,7 @@ test('LZ4 round-trips input of any length', () => {
   const random = createRandom(1);
   const lengths = [...Array.from({ length: 300 }, (_, at) => at), 5000, maxInputBytes];
   for (const length of lengths) {
-    for (const text of [drawText(random, length), '\0'.repeat(length), ''.padEnd(length, 'ab')])
+    for (const text of [randomText(random, length), '\0'.repeat(length), ''.padEnd(length, 'ab')])
       assert.equal(decompress(Uint8Array.from(compress(text))), text);
   }
   assert.throws(() => compress('a'.repeat(maxInputBytes + 1)), RangeError);
@@ -42,11 +43,11 @@ test('an LZ4 block that is truncated, or refers to bytes before its start, is re
 
 test('a value is stored compressed only if that saves space', () => {
   const noise = createRandom(2);
-  const texts = [
+  const values = [
     'word '.repeat(400),
     String.fromCharCode(...Array.from({ length: 2000 }, () => nextInteger(noise, 0, 256))),
   ];
-  const lengths = texts.map((text) => {
+  const lengths = values.map((text) => {
     const bytes = Buffer.from(valueFormat.encode(text));
     assert.deepEqual(valueFormat.encode(Buffer.from(text, 'latin1')), bytes);
     assert.equal(valueFormat.decode('', bytes), text);

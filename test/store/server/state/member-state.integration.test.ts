@@ -23,7 +23,7 @@ import { isDeep } from '../../../support/tiers.ts';
 import { keyspaceInMemory } from '../../mvcc/in-memory.ts';
 import { putOf } from '../../mvcc/requests.ts';
 import { raiseLevelCommand } from '../raise-level.ts';
-import { drawCommand, visible } from '../store-commands.ts';
+import { randomCommand, visibleState } from '../store-commands.ts';
 import { levelFiveLog, levelZeroLog } from './level-5-log.ts';
 
 const options = {
@@ -41,7 +41,7 @@ async function apply(machine: StoreMachine, commands: readonly Uint8Array[]): Pr
   return results;
 }
 
-interface Saved {
+interface SavedSnapshot {
   readonly disk: MemoryDisk;
   readonly state: Uint8Array;
   readonly files: StateFiles;
@@ -50,7 +50,7 @@ interface Saved {
 }
 
 /** Counts of events over all runs. */
-const seen = {
+const coverage = {
   deferred: 0,
   several: 0,
   rewritten: 0,
@@ -61,7 +61,7 @@ const seen = {
 
 async function open(
   disk: MemoryDisk,
-  saved: Saved | null = null,
+  saved: SavedSnapshot | null = null,
   cacheBytes = options.cacheBytes,
 ): Promise<[MemberState, StoreMachine]> {
   const state = new MemberState(disk, { ...options, cacheBytes });
@@ -73,15 +73,15 @@ async function open(
 
 async function run(seed: number, steps: number): Promise<void> {
   const random = createRandom(seed);
-  const drawMemory = (): number => [0, 50_000, 1e9][nextInteger(random, 0, 3)] as number;
+  const randomCacheBytes = (): number => [0, 50_000, 1e9][nextInteger(random, 0, 3)] as number;
   const inMemory = new StoreMachine(keyspaceInMemory);
   const log: Uint8Array[] = [raiseLevelCommand];
   let disk = new MemoryDisk();
-  let saved: Saved | null = null;
-  let [state, machine] = await open(disk, null, drawMemory());
+  let saved: SavedSnapshot | null = null;
+  let [state, machine] = await open(disk, null, randomCacheBytes());
   // `inMemory` stays at feature level 0, so it never stores values separately from their keys.
   await apply(machine, log);
-  const both = async (commands: readonly Uint8Array[], step?: number): Promise<void> => {
+  const applyToBoth = async (commands: readonly Uint8Array[], step?: number): Promise<void> => {
     log.push(...commands);
     assert.deepEqual(
       await apply(machine, commands),
@@ -95,9 +95,9 @@ async function run(seed: number, steps: number): Promise<void> {
   };
   for (let step = 0; step < steps; step++) {
     const batch = Array.from({ length: nextInteger(random, 1, 9) }, () =>
-      drawCommand(random, inMemory),
+      randomCommand(random, inMemory),
     );
-    await both(batch, step);
+    await applyToBoth(batch, step);
     let event = nextInteger(random, 0, 40);
     if (event === 5) {
       const middle = `k${nextInteger(random, 2, 5)}`;
@@ -105,34 +105,34 @@ async function run(seed: number, steps: number): Promise<void> {
         { key: `k${nextInteger(random, 0, 200)}`, rangeEnd: middle },
         { key: middle, rangeEnd: `k${nextInteger(random, 5, 10)}` },
       ];
-      await both(
+      await applyToBoth(
         deletions.map((it) => commandOf(commandKinds.delete, deleteRangeRequest.encode(it))),
       );
       await stepByStep(machine.keyspace.deferred.execute(nextInteger(random, 1, 9)), () => null);
     }
     if (!machine.keyspace.deferred.isEmpty) {
-      seen.deferred++;
+      coverage.deferred++;
       const { remaining } = machine.keyspace.deferred;
-      if (remaining.length > 1) seen.several++;
-      for (const { rewritten } of remaining) seen.rewritten += rewritten.count(everything);
+      if (remaining.length > 1) coverage.several++;
+      for (const { rewritten } of remaining) coverage.rewritten += rewritten.count(everything);
       event %= 5;
     }
     if (event === 0) {
-      const taken = machine.snapshot();
+      const snapshot = machine.snapshot();
       const saving = state.save();
       const applied = log.length;
       // Commands continue while the snapshot is being taken.
-      await both([drawCommand(random, inMemory), drawCommand(random, inMemory)], step);
+      await applyToBoth([randomCommand(random, inMemory), randomCommand(random, inMemory)], step);
       const files = await saving;
       saved?.files.release();
-      seen.snapshots++;
-      saved = { disk, state: taken, files, applied };
+      coverage.snapshots++;
+      saved = { disk, state: snapshot, files, applied };
     } else if (event === 1) {
       // Simulate a crash. The commands after the last snapshot are replayed from the log.
       disk = disk.copy();
-      seen.restarts++;
+      coverage.restarts++;
       await state.close();
-      [state, machine] = await open(disk, saved, drawMemory());
+      [state, machine] = await open(disk, saved, randomCacheBytes());
       const rest = log.slice(saved?.applied ?? 0);
       for (let at = 0; at < rest.length; at += 50) await apply(machine, rest.slice(at, at + 50));
     } else if (event === 2) {
@@ -142,31 +142,36 @@ async function run(seed: number, steps: number): Promise<void> {
         ...(await live.read(everything, 1e9)),
         ...(await old.read(everything, 1e9)),
       ];
-      const apart = versions.filter(([, version]) => !hasInlineValue(version)).length;
-      assert.equal(await values.count(everything), apart, 'no value outlives its version');
-      seen.valuesApart += apart;
+      const separateValues = versions.filter(([, version]) => !hasInlineValue(version)).length;
+      assert.equal(await values.count(everything), separateValues, 'no value outlives its version');
+      coverage.valuesApart += separateValues;
     } else if (event === 4) {
       // The keyspace becomes small. Commands continue while its space is reclaimed.
       const all = deleteRangeRequest.encode({ key: 'k10', rangeEnd: '\0', prevKv: false });
-      await both([commandOf(commandKinds.delete, all)]);
+      await applyToBoth([commandOf(commandKinds.delete, all)]);
       const { revision } = inMemory.keyspace;
-      await both([commandOf(commandKinds.compact, compactionRequest.encode({ revision }))]);
+      await applyToBoth([commandOf(commandKinds.compact, compactionRequest.encode({ revision }))]);
       await collect();
       let isOver = false;
       const reclaiming = state.reclaim().finally(() => (isOver = true));
-      for (let left = 5; left > 0 && !isOver; left--) {
-        const put = putRequest.encode(putOf(`k${left}`, `${step}`.repeat(100 * left)));
-        await both([commandOf(commandKinds.put, put)]);
+      for (let remainingPuts = 5; remainingPuts > 0 && !isOver; remainingPuts--) {
+        const put = putRequest.encode(
+          putOf(`k${remainingPuts}`, `${step}`.repeat(100 * remainingPuts)),
+        );
+        await applyToBoth([commandOf(commandKinds.put, put)]);
       }
       await reclaiming;
     } else if (event === 3) {
-      const [found, expected] = [await visible(machine), await visible(inMemory)] as object[];
+      const [found, expected] = [
+        await visibleState(machine),
+        await visibleState(inMemory),
+      ] as object[];
       assert.deepEqual({ ...found, bytes: 0 }, { ...expected, bytes: 0 }, `step ${step}`);
       // Only the in-memory keyspace collects its garbage immediately.
-      const [own, least] = [machine.keyspace, inMemory.keyspace];
-      assert.ok(own.databaseBytes >= least.databaseBytes, `step ${step}`);
+      const [onDisk, reference] = [machine.keyspace, inMemory.keyspace];
+      assert.ok(onDisk.databaseBytes >= reference.databaseBytes, `step ${step}`);
       // Skip this size check while a deletion is deferred, because its tombstones are counted only as they are written.
-      if (own.deferred.isEmpty) assert.ok(own.bytes >= least.bytes, `step ${step}`);
+      if (onDisk.deferred.isEmpty) assert.ok(onDisk.bytes >= reference.bytes, `step ${step}`);
     }
   }
   await state.close();
@@ -193,10 +198,10 @@ test('keys and values of any length survive a snapshot unchanged', async () => {
     commandOf(commandKinds.put, putRequest.encode(putOf(textOf(length), textOf(length + at)))),
   );
   await apply(machine, [raiseLevelCommand, ...puts]);
-  const taken = machine.snapshot();
+  const snapshot = machine.snapshot();
   const files = await state.save();
-  const [again, loaded] = await open(disk.copy(), { disk, state: taken, files, applied: 0 });
-  assert.deepEqual(await visible(loaded), await visible(machine));
+  const [again, loaded] = await open(disk.copy(), { disk, state: snapshot, files, applied: 0 });
+  assert.deepEqual(await visibleState(loaded), await visibleState(machine));
   for (const each of [state, again]) await each.close();
 });
 
@@ -214,19 +219,19 @@ test('pending local writes do not overwrite a snapshot installed from the leader
   await apply(machine, [raiseLevelCommand]);
   await put('of the leader');
   const files = await state.save();
-  const taken = machine.snapshot();
+  const snapshot = machine.snapshot();
   await put('before');
   const saving = state.save();
   await Promise.all([
     assert.rejects(saving),
-    state.open(files.manifest).then(() => machine.restore(taken)),
+    state.open(files.manifest).then(() => machine.restore(snapshot)),
   ]);
-  const expected = await visible(machine);
+  const expected = await visibleState(machine);
   const next = await state.save();
   const saved = { disk, state: machine.snapshot(), files: next, applied: 0 };
   await state.close();
   const [later, restored] = await open(disk, saved);
-  assert.deepEqual(await visible(restored), expected);
+  assert.deepEqual(await visibleState(restored), expected);
   await later.close();
 });
 
@@ -244,14 +249,19 @@ test('a large deletion does not block later commands, even on its keys or after 
   for (const command of log) inMemory.apply(command);
   for (let at = 0; at < log.length; at += 50) await apply(machine, log.slice(at, at + 50));
   assert.deepEqual(machine.keyspace.deferred.remaining[0]?.rest, { from: 'k', to: 'l' });
-  const saved = { disk, state: machine.snapshot(), files: await state.save(), applied: 0 } as Saved;
+  const saved = {
+    disk,
+    state: machine.snapshot(),
+    files: await state.save(),
+    applied: 0,
+  } as SavedSnapshot;
   await state.close();
   inMemory.apply(put('k1600'));
-  const expected = { ...((await visible(inMemory)) as object), bytes: 0 };
+  const expected = { ...((await visibleState(inMemory)) as object), bytes: 0 };
   const [later, restored] = await open(disk.copy(), saved);
   await apply(restored, [put('k1600')]);
   assert.equal(restored.keyspace.deferred.remaining[0]?.rest.from, 'k');
-  assert.deepEqual({ ...((await visible(restored)) as object), bytes: 0 }, expected);
+  assert.deepEqual({ ...((await visibleState(restored)) as object), bytes: 0 }, expected);
   await later.close();
 });
 
@@ -289,7 +299,7 @@ test('a snapshot in the original format of feature level 5 still opens', async (
     machine.restore(await disk.read(name));
     assert.equal(machine.keyspace.sizes.isMeasured, name !== 'snapshot');
     while (await stepByStep(machine.keyspace.collect(), () => null));
-    assert.deepEqual(await visible(machine), await visible(inMemory));
+    assert.deepEqual(await visibleState(machine), await visibleState(inMemory));
     await state.close();
   }
 });
@@ -304,7 +314,7 @@ test('a 0.3.0 snapshot with inline keys (feature level 0) is migrated to tables'
   const [later, restored] = await open(disk.copy(), saved);
   for (const each of [machine, restored]) {
     while (await stepByStep(each.keyspace.collect(), () => null));
-    assert.deepEqual(await visible(each), await visible(inMemory));
+    assert.deepEqual(await visibleState(each), await visibleState(inMemory));
   }
   for (const each of [state, later]) await each.close();
 });
@@ -317,23 +327,23 @@ test('a compaction in progress does not delete data from a newly installed snaps
     await apply(machine, [commandOf(commandKinds.put, put)]);
   }
   const files = await state.save();
-  const [taken, expected] = [machine.snapshot(), await visible(machine)];
+  const [snapshot, expected] = [machine.snapshot(), await visibleState(machine)];
   const { keyspace } = machine;
   keyspace.compact(keyspace.revision);
   let restoring: Promise<void> | null = null;
   while (
     await stepByStep(keyspace.collect(20), () => {
-      restoring ??= state.open(files.manifest).then(() => machine.restore(taken));
+      restoring ??= state.open(files.manifest).then(() => machine.restore(snapshot));
       return restoring;
     })
   );
   assert.ok(restoring !== null);
   // Wait for the next event loop turn, because reads in the same turn share one view of the storage engine.
   await setImmediate();
-  assert.deepEqual(await visible(machine), expected);
+  assert.deepEqual(await visibleState(machine), expected);
   await state.close();
 });
 
 after(() => {
-  for (const [what, count] of Object.entries(seen)) assert.ok(count >= 5, `${count} ${what}`);
+  for (const [what, count] of Object.entries(coverage)) assert.ok(count >= 5, `${count} ${what}`);
 });

@@ -36,7 +36,7 @@ test("a killed member catches up by receiving the leader's table files", async (
   assert.deepEqual((await again.all()).kvs, kvs);
   again.close();
   await members.kill(2);
-  const restored = await Members.restored(1, members.directoryOf(2));
+  const restored = await Members.startFromBackup(1, members.directoryOf(2));
   const client = await StoreClient.of(restored);
   assert.deepEqual((await client.all()).kvs, kvs);
   client.close();
@@ -44,7 +44,7 @@ test("a killed member catches up by receiving the leader's table files", async (
 
 test('a data directory written before the LSM storage engine existed is migrated', async () => {
   const earlier = repositoryFile('test/store/server/earlier-member');
-  const members = await Members.continued(earlier, ['--snapshot-count', '20']);
+  const members = await Members.startOnCopy(earlier, ['--snapshot-count', '20']);
   for (const hasNewSnapshot of [false, true]) {
     const client = await StoreClient.of(members);
     const { kvs, revision } = await client.all({ maxModRevision: 74 });
@@ -77,7 +77,7 @@ test('a data directory written before the LSM storage engine existed is migrated
 
 test('both a failed startup and wal verify name the corrupt table', async () => {
   const earlier = repositoryFile('test/store/server/earlier-member');
-  const members = await Members.continued(earlier, ['--snapshot-count', '20']);
+  const members = await Members.startOnCopy(earlier, ['--snapshot-count', '20']);
   const client = await StoreClient.of(members);
   const directory = members.directoryOf(0);
   const hasFiles = (name: string): boolean => {
@@ -98,21 +98,21 @@ test('both a failed startup and wal verify name the corrupt table', async () => 
   client.close();
   await members.kill(0);
   const verify = () => run(repositoryFile('bin/raftwright'), ['wal', 'verify', directory]);
-  const sound = await verify();
-  assert.equal(sound.status, 0, sound.stdout);
-  const [, count] = /^tables {4}(\d+) in state\//m.exec(sound.stdout) ?? [];
-  assert.ok(Number(count) > 0, sound.stdout);
+  const intact = await verify();
+  assert.equal(intact.status, 0, intact.stdout);
+  const [, count] = /^tables {4}(\d+) in state\//m.exec(intact.stdout) ?? [];
+  assert.ok(Number(count) > 0, intact.stdout);
   const tables = join(directory, 'state');
   for (const table of readdirSync(tables).filter((name) => name.endsWith('.table'))) {
     const bytes = readFileSync(join(tables, table));
     bytes[9] = (bytes[9] as number) ^ 1;
     writeFileSync(join(tables, table), bytes);
   }
-  const damaged = await verify();
-  assert.equal(damaged.status, 1);
-  assert.match(damaged.stdout, /^damaged {3}state\/\d+\.table, byte 0: checksum mismatch/m);
+  const corrupt = await verify();
+  assert.equal(corrupt.status, 1);
+  assert.match(corrupt.stdout, /^damaged {3}state\/\d+\.table, byte 0: checksum mismatch/m);
   assert.match(
-    await members.refusal(0),
+    await members.startExpectingFailure(0),
     /state\/\d+\.table, byte 0 is damaged: checksum mismatch.*wal verify/,
   );
 });

@@ -30,7 +30,7 @@ import { raiseLevelCommand } from '../raise-level.ts';
 
 const faults = { diskMs: 0, diskFailure: 0, syncFailure: 0, lostWrites: 0, looseSectors: 0.7 };
 const format = { encode: (bytes: Uint8Array) => bytes, decode: (bytes: Uint8Array) => bytes };
-const nothing = { hardState: null, snapshotChunk: null, truncateFrom: null, entries: [] };
+const emptyWrite = { hardState: null, snapshotChunk: null, truncateFrom: null, entries: [] };
 
 /** Every eighth value is large enough to be stored separately from its key. */
 const valueAt = (index: number): string =>
@@ -88,7 +88,7 @@ class Node {
 
   async #write(write: Partial<StoreWrite<Uint8Array>>): Promise<void> {
     const failure = await new Promise<Error | null>((done) =>
-      this.#logStore.write({ ...nothing, ...write }, done),
+      this.#logStore.write({ ...emptyWrite, ...write }, done),
     );
     assert.equal(failure, null);
   }
@@ -206,10 +206,10 @@ async function keysOf(machine: StoreMachine): Promise<unknown> {
 
 test('a power failure at any byte of the WAL or SSTables loses no acknowledged command', async () => {
   const expected: unknown[] = [];
-  const plain = new StoreMachine(keyspaceInMemory);
+  const reference = new StoreMachine(keyspaceInMemory);
   for (let index = 0; index <= 70; index++) {
-    if (index > 0) plain.apply(commandAt(index));
-    expected.push(await keysOf(plain));
+    if (index > 0) reference.apply(commandAt(index));
+    expected.push(await keysOf(reference));
   }
   const points = await recordPoints();
   const random = createRandom(3);
@@ -242,12 +242,12 @@ test('a store halts when its disk is full, and recovers all data at the next sta
   };
   await assert.rejects(writing(), /ENOSPC/);
   disks.state.capacityBytes = Number.POSITIVE_INFINITY;
-  const plain = new StoreMachine(keyspaceInMemory);
-  for (let index = 1; index <= node.index + 1; index++) plain.apply(commandAt(index));
+  const reference = new StoreMachine(keyspaceInMemory);
+  for (let index = 1; index <= node.index + 1; index++) reference.apply(commandAt(index));
   await node.close();
   const again = await Node.start(mounted(disks));
   assert.equal(again.index, node.index + 1);
-  assert.deepEqual(await keysOf(again.machine), await keysOf(plain));
+  assert.deepEqual(await keysOf(again.machine), await keysOf(reference));
   await again.close();
 });
 
@@ -261,9 +261,9 @@ test('a store continues if its disk has space again before the next command', as
   for (let at = 0; at < 5; at++) await node.command();
   await node.snapshot();
   await node.close();
-  const plain = new StoreMachine(keyspaceInMemory);
-  for (let index = 1; index <= node.index; index++) plain.apply(commandAt(index));
+  const reference = new StoreMachine(keyspaceInMemory);
+  for (let index = 1; index <= node.index; index++) reference.apply(commandAt(index));
   const again = await Node.start(mounted(disks));
-  assert.deepEqual(await keysOf(again.machine), await keysOf(plain));
+  assert.deepEqual(await keysOf(again.machine), await keysOf(reference));
   await again.close();
 });

@@ -3,7 +3,7 @@
  * EBADF, EFAULT and ELOOP, are omitted. So are ENOENT and ENOTDIR, which mean that a file is lost.
  */
 
-export interface Call {
+export interface SystemCall {
   /** The system call's names, which differ between CPU architectures. */
   readonly names: readonly string[];
   readonly errors: readonly string[];
@@ -20,14 +20,14 @@ export const noSpace: readonly string[] = ['ENOSPC', 'EDQUOT'];
 const permissionErrors = ['EACCES', 'EPERM', 'EROFS'];
 
 /** read(2) allows "other errors". These come from checksums of ext4 and XFS, and from NFS and FUSE. */
-const ofFileSystems = ['EBADMSG', 'EUCLEAN', 'ESTALE', 'ETIMEDOUT', 'ENOTCONN'];
+const fileSystemErrors = ['EBADMSG', 'EUCLEAN', 'ESTALE', 'ETIMEDOUT', 'ENOTCONN'];
 
-const ofReads = ['EIO', 'EINTR', 'EAGAIN', 'EINVAL', ...ofFileSystems];
+const readErrors = ['EIO', 'EINTR', 'EAGAIN', 'EINVAL', ...fileSystemErrors];
 const files = ['members.json', 'cluster.json'];
 
-export const calls: readonly Call[] = [
-  { names: ['pread64', 'preadv'], errors: ofReads },
-  { names: ['read'], errors: ofReads, files },
+export const systemCalls: readonly SystemCall[] = [
+  { names: ['pread64', 'preadv'], errors: readErrors },
+  { names: ['read'], errors: readErrors, files },
   {
     names: ['statx', 'newfstatat', 'fstat'],
     errors: ['EACCES', 'ENOMEM', 'EOVERFLOW', 'EIO', 'ESTALE'],

@@ -44,10 +44,10 @@ export class Injection {
 
   /** Resolves when a call has failed. */
   async hit(): Promise<void> {
-    const hit = RegExp(`${this.#error} .*\\(INJECTED\\)`);
+    const injectedError = RegExp(`${this.#error} .*\\(INJECTED\\)`);
     await this.#strace
-      .until(({ stderr }) => hit.test(stderr))
-      .catch(async () => assert.match((await this.#strace.ended).stderr, hit));
+      .until(({ stderr }) => injectedError.test(stderr))
+      .catch(async () => assert.match((await this.#strace.ended).stderr, injectedError));
   }
 
   /**

@@ -13,13 +13,13 @@ import { freePorts } from '../../../../src/lab/run/harness/free-ports.ts';
 import { Child, hangMs } from '../../../support/process.ts';
 import { post } from '../members.ts';
 import { Writers } from '../writers.ts';
-import { type Call, calls, noSpace } from './errors.ts';
+import { noSpace, type SystemCall, systemCalls } from './errors.ts';
 import { Injection, skip } from './injection.ts';
 
 const program = fileURLToPath(new URL('busy-member.js', import.meta.url));
 
 /** How long a fault lasts after its first error, in milliseconds. */
-const lastingMs = 300;
+const faultDurationMs = 300;
 
 /** A member with its supervisor. */
 class SupervisedMember {
@@ -54,7 +54,7 @@ class SupervisedMember {
   }
 
   /** Injects an error into a system call, and resolves after a call has failed and the injection has stopped. */
-  async suffer({ names, files = [], atStart }: Call, error: string): Promise<void> {
+  async injectError({ names, files = [], atStart }: SystemCall, error: string): Promise<void> {
     if (atStart) {
       await this.kill();
       this.#child = this.#load();
@@ -65,7 +65,7 @@ class SupervisedMember {
     await injection.attached();
     if (atStart) this.#child.write('\n');
     await injection.hit();
-    await setTimeout(lastingMs);
+    await setTimeout(faultDurationMs);
     await injection.end();
   }
 
@@ -83,13 +83,13 @@ class SupervisedMember {
   }
 
   /** Whether the member is ready, and lists no alarm. */
-  async isWell(): Promise<boolean> {
+  async isHealthy(): Promise<boolean> {
     const ready = await fetch(`http://127.0.0.1:${this.port}/readyz`, { method: 'HEAD' }).catch(
       () => null,
     );
     if (!ready?.ok) return false;
-    const listed = await post(this.port, 'maintenance/alarm', {}).catch(() => null);
-    return listed?.status === 200 && listed.body['alarms'] === undefined;
+    const alarms = await post(this.port, 'maintenance/alarm', {}).catch(() => null);
+    return alarms?.status === 200 && alarms.body['alarms'] === undefined;
   }
 }
 
@@ -102,7 +102,7 @@ async function threeMembers(t: TestContext): Promise<SupervisedMember[]> {
     '--rejoin',
     '--snapshot-count=30',
   ];
-  const sites = urls.map(
+  const members = urls.map(
     (url, at) =>
       new SupervisedMember(join(root, `n${at}`), ports[at] ?? 0, [
         `--name=n${at}`,
@@ -111,39 +111,40 @@ async function threeMembers(t: TestContext): Promise<SupervisedMember[]> {
       ]),
   );
   t.after(async () => {
-    await Promise.all(sites.map((site) => site.kill()));
+    await Promise.all(members.map((member) => member.kill()));
     rmSync(root, { recursive: true });
   });
-  return sites;
+  return members;
 }
 
 /** Injects the errors one by one into each member. The members are affected concurrently. */
 async function tryErrors(
-  call: Call,
-  sites: readonly SupervisedMember[],
+  call: SystemCall,
+  members: readonly SupervisedMember[],
   signal: AbortSignal,
 ): Promise<void> {
-  const untilWell = async (): Promise<void> => {
-    for (const site of sites) while (!(await site.isWell())) await setTimeout(50, null, { signal });
+  const untilHealthy = async (): Promise<void> => {
+    for (const member of members)
+      while (!(await member.isHealthy())) await setTimeout(50, null, { signal });
   };
-  await untilWell();
-  for (const left = [...call.errors]; left.length > 0; ) {
+  await untilHealthy();
+  for (const remaining = [...call.errors]; remaining.length > 0; ) {
     const writers = new Writers(
-      sites.map(({ port }) => port),
-      left[0],
+      members.map(({ port }) => port),
+      remaining[0],
     );
-    await writers.grow();
+    await writers.waitForWrites();
     await Promise.all(
-      left.splice(0, sites.length).map((error, at) => sites[at]?.suffer(call, error)),
+      remaining.splice(0, members.length).map((error, at) => members[at]?.injectError(call, error)),
     );
-    await writers.grow();
-    await untilWell();
-    await writers.end();
+    await writers.waitForWrites();
+    await untilHealthy();
+    await writers.stopAndVerify();
   }
 }
 
 /** Out-of-space errors get separate tests, so that an exit cannot be attributed to another error. */
-const testCases = calls.flatMap((call) => {
+const testCases = systemCalls.flatMap((call) => {
   const { errors, writes = false, atStart = false } = call;
   return [
     { ...call, errors: errors.filter((it) => !noSpace.includes(it)), mayExit: writes || atStart },
@@ -156,15 +157,15 @@ for (const call of testCases.filter(({ errors }) => errors.length > 0)) {
   test(`members recover from errors of ${names[0]}${atStart ? ' at startup' : ''}: ${errors.join(', ')}`, {
     skip,
   }, async (t) => {
-    const sites = await threeMembers(t);
+    const members = await threeMembers(t);
     const { signal } = t;
     const supervise = async (): Promise<never> => {
       for (const endMs = performance.now() + hangMs; performance.now() < endMs; ) {
         await setTimeout(20, null, { signal });
-        for (const site of sites) site.supervise(mayExit);
+        for (const member of members) member.supervise(mayExit);
       }
-      assert.fail(`the members did not recover:\n${sites.map(({ log }) => log).join('\n')}`);
+      assert.fail(`the members did not recover:\n${members.map(({ log }) => log).join('\n')}`);
     };
-    await Promise.race([supervise(), tryErrors(call, sites, signal)]);
+    await Promise.race([supervise(), tryErrors(call, members, signal)]);
   });
 }

@@ -7,15 +7,15 @@ import assert from 'node:assert/strict';
 import { cpSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { type Child, type Ended, run } from '../../../support/process.ts';
+import { type Child, type ProcessResult, run } from '../../../support/process.ts';
 import { StoreClient } from '../backups.ts';
 import { post, program } from '../members.ts';
-import { b64, killed, type Site, siteAt, started } from './etcd.ts';
-import { keepDirectory, newDirectory, type Served } from './states.ts';
+import { b64, killAndWait, type MemberConfig, newMemberConfig, startServer } from './etcd.ts';
+import { captureFixture, newDirectory, type ServedState } from './states.ts';
 
 type Body = { readonly [name: string]: unknown };
 
-interface Listed {
+interface ListedMember {
   readonly ID: string;
   readonly name?: string;
   readonly peerURLs: readonly string[];
@@ -23,7 +23,7 @@ interface Listed {
 }
 
 interface Member {
-  site: Site;
+  config: MemberConfig;
   /** The `--initial-cluster` of the member's first start. etcd ignores the flag later. */
   readonly cluster: string;
   isLearner?: boolean;
@@ -47,7 +47,7 @@ export class EtcdCluster {
   }
 
   get port(): number {
-    return [...this.#members.values()][0]?.site.port ?? 0;
+    return [...this.#members.values()][0]?.config.port ?? 0;
   }
 
   directoryOf(name: string): string {
@@ -55,8 +55,8 @@ export class EtcdCluster {
   }
 
   flagsOf(name: string): string[] {
-    const { site, cluster } = this.#member(name);
-    return [...site.flags, '--initial-cluster', cluster];
+    const { config, cluster } = this.#member(name);
+    return [...config.flags, '--initial-cluster', cluster];
   }
 
   #member(name: string): Member {
@@ -68,9 +68,9 @@ export class EtcdCluster {
     for (let attempt = 0; ; attempt++) {
       const login = { name: 'root', password: 'first' };
       const { token } = this.isRoot ? (await post(this.port, 'auth/authenticate', login)).body : {};
-      const answer = await post(this.port, path, body, token as string | undefined);
-      if (answer.status === 200) return answer.body;
-      assert.ok(attempt < 300, `${path}: ${JSON.stringify(answer.body)}`);
+      const response = await post(this.port, path, body, token as string | undefined);
+      if (response.status === 200) return response.body;
+      assert.ok(attempt < 300, `${path}: ${JSON.stringify(response.body)}`);
       await sleep(200);
     }
   }
@@ -83,19 +83,21 @@ export class EtcdCluster {
   }
 
   /** Bootstraps a new cluster at new addresses. @param restore the program and arguments that make each directory */
-  async found(names: readonly string[], restore: readonly string[] = []): Promise<void> {
+  async bootstrap(names: readonly string[], restore: readonly string[] = []): Promise<void> {
     await this.kill();
     this.#members.clear();
     this.#directory = newDirectory();
-    const sites = await Promise.all(names.map((name) => siteAt(name, this.directoryOf(name))));
-    const cluster = sites.map(({ peer }, at) => `${names[at]}=${peer}`).join();
-    for (const [at, site] of sites.entries()) {
+    const configs = await Promise.all(
+      names.map((name) => newMemberConfig(name, this.directoryOf(name))),
+    );
+    const cluster = configs.map(({ peer }, at) => `${names[at]}=${peer}`).join();
+    for (const [at, config] of configs.entries()) {
       const [name = '', tool, ...args] = [names[at], ...restore];
-      this.#members.set(name, { site, cluster });
+      this.#members.set(name, { config, cluster });
       if (tool === undefined) continue;
       const { status, stderr } = await run(tool, [
         ...[...args, '--name', name, '--data-dir', this.directoryOf(name)],
-        ...['--initial-cluster', cluster, '--initial-advertise-peer-urls', site.peer],
+        ...['--initial-cluster', cluster, '--initial-advertise-peer-urls', config.peer],
       ]);
       assert.equal(status, 0, stderr);
     }
@@ -114,9 +116,9 @@ export class EtcdCluster {
 
   /** Starts the members that are not running. */
   async start(...more: readonly string[]): Promise<void> {
-    const own = ['--strict-reconfig-check=false', '--bcrypt-cost=4', ...this.flags, ...more];
+    const extraFlags = ['--strict-reconfig-check=false', '--bcrypt-cost=4', ...this.flags, ...more];
     const starts = [...this.#members].map(async ([name, member]) => {
-      member.child ??= await started(this.etcd, [...this.flagsOf(name), ...own]);
+      member.child ??= await startServer(this.etcd, [...this.flagsOf(name), ...extraFlags]);
     });
     await Promise.all(starts);
   }
@@ -124,34 +126,34 @@ export class EtcdCluster {
   async kill(names: readonly string[] = [...this.#members.keys()]): Promise<void> {
     const ends = names.map(async (name) => {
       const member = this.#member(name);
-      if (member.child !== undefined) await killed(member.child);
+      if (member.child !== undefined) await killAndWait(member.child);
       delete member.child;
     });
     await Promise.all(ends);
   }
 
-  async #listed(): Promise<Listed[]> {
-    return (await this.call('cluster/member/list'))['members'] as Listed[];
+  async #listMembers(): Promise<ListedMember[]> {
+    return (await this.call('cluster/member/list'))['members'] as ListedMember[];
   }
 
   async idOf(name: string): Promise<string> {
-    const { peer } = this.#member(name).site;
-    return (await this.#listed()).find(({ peerURLs }) => peerURLs.includes(peer))?.ID ?? '';
+    const { peer } = this.#member(name).config;
+    return (await this.#listMembers()).find(({ peerURLs }) => peerURLs.includes(peer))?.ID ?? '';
   }
 
   async addLearner(name: string): Promise<void> {
-    const site = await siteAt(name, this.directoryOf(name));
-    await this.call('cluster/member/add', { peerURLs: [site.peer], isLearner: true });
-    const others = [...this.#members].map(([other, it]) => `${other}=${it.site.peer}`);
-    const cluster = [...others, `${name}=${site.peer}`].join();
-    this.#members.set(name, { site, cluster, isLearner: true });
+    const config = await newMemberConfig(name, this.directoryOf(name));
+    await this.call('cluster/member/add', { peerURLs: [config.peer], isLearner: true });
+    const others = [...this.#members].map(([other, it]) => `${other}=${it.config.peer}`);
+    const cluster = [...others, `${name}=${config.peer}`].join();
+    this.#members.set(name, { config, cluster, isLearner: true });
     // Let all voters apply the addition first, because the new member may fetch the member list from any of them.
     await this.#settle();
     await this.start('--initial-cluster-state=existing');
   }
 
   /** Adds a member as a learner and then promotes it, as kubeadm does. */
-  async grow(name: string): Promise<void> {
+  async addAndPromote(name: string): Promise<void> {
     await this.addLearner(name);
     await this.call('cluster/member/promote', { ID: await this.idOf(name) });
     this.#member(name).isLearner = false;
@@ -160,21 +162,24 @@ export class EtcdCluster {
 
   async remove(name: string): Promise<void> {
     await this.call('cluster/member/remove', { ID: await this.idOf(name) });
-    await this.lose(name);
+    await this.discard(name);
     await this.write();
   }
 
-  async lose(name: string): Promise<void> {
+  async discard(name: string): Promise<void> {
     await this.kill([name]);
     this.#members.delete(name);
   }
 
   async move(name: string): Promise<void> {
-    const site = await siteAt(name, this.directoryOf(name));
-    await this.call('cluster/member/update', { ID: await this.idOf(name), peerURLs: [site.peer] });
+    const config = await newMemberConfig(name, this.directoryOf(name));
+    await this.call('cluster/member/update', {
+      ID: await this.idOf(name),
+      peerURLs: [config.peer],
+    });
     await this.#settle();
     await this.kill([name]);
-    this.#member(name).site = site;
+    this.#member(name).config = config;
     await this.start();
     await this.write();
   }
@@ -198,19 +203,19 @@ export class EtcdCluster {
     await this.write();
   }
 
-  dryRun(name: string): Promise<Ended> {
+  dryRun(name: string): Promise<ProcessResult> {
     return run(program, ['restore', this.directoryOf(name), '--dry-run', ...this.flagsOf(name)]);
   }
 
   /** Waits until all running voters have applied what is committed. */
   async #settle(): Promise<void> {
-    for (const { site, child, isLearner } of this.#members.values()) {
-      if (child !== undefined && !isLearner) await post(site.port, 'kv/range', { key: b64('-') });
+    for (const { config, child, isLearner } of this.#members.values()) {
+      if (child !== undefined && !isLearner) await post(config.port, 'kv/range', { key: b64('-') });
     }
   }
 
   /** Reads the state that clients see, with the keys at `revision` (0 for the latest). */
-  async #served(revision = 0): Promise<Served> {
+  async #readServedState(revision = 0): Promise<ServedState> {
     const all = { key: b64('\0'), range_end: b64('\0') };
     const { kvs = [], header } = await this.call('kv/range', { ...all, revision });
     const namesIn = async (path: string, field: string) =>
@@ -222,12 +227,12 @@ export class EtcdCluster {
       access.push([role, role === 'root' || (await this.call('auth/role/get', { role }))['perm']]);
     const leases = ((await this.call('lease/leases'))['leases'] ?? []) as { ID: string }[];
     return {
-      voters: (await this.#listed())
+      voters: (await this.#listMembers())
         .filter(({ name = '', isLearner }) => !isLearner && this.#isVoter(name))
         .map(({ name, peerURLs }) => `${name}=${peerURLs}`)
         .sort(),
       revision: Number((header as Body)['revision']),
-      kvs: kvs as Served['kvs'],
+      kvs: kvs as ServedState['kvs'],
       leases: leases.map(({ ID }) => ID).sort(),
       isEnabled: (await post(this.port, 'kv/range', all)).status !== 200,
       access,
@@ -244,7 +249,7 @@ export class EtcdCluster {
    *
    * @param isBusy whether the logs may end at different entries, in which case each voter gets the most complete one
    */
-  async #takeOver(voters: readonly string[], isBusy: boolean): Promise<string> {
+  async #migrate(voters: readonly string[], isBusy: boolean): Promise<string> {
     const restore = async (name: string, source = this.directoryOf(name)) => {
       const { status, stdout, stderr } = await run(program, [
         'restore',
@@ -298,33 +303,33 @@ export class EtcdCluster {
   }: {
     fixture?: string;
     isBusy?: boolean;
-  } = {}): Promise<{ served: Served; printed: string }> {
+  } = {}): Promise<{ served: ServedState; restoreOutput: string }> {
     if (!isBusy) await this.#settle();
     await this.kill();
     const voters = [...this.#members.keys()].filter((name) => this.#isVoter(name));
     const name = voters.at(-1) ?? '';
-    const keep = keepDirectory(fixture, this.directoryOf(name));
-    const printed = await this.#takeOver(voters, isBusy);
+    const saveFixture = captureFixture(fixture, this.directoryOf(name));
+    const restoreOutput = await this.#migrate(voters, isBusy);
     await this.start();
-    const served = await this.#served();
+    const served = await this.#readServedState();
     assert.equal(served.voters.length, voters.length);
-    keep({ name, served });
+    saveFixture({ name, served });
     await this.kill();
 
     const members = await Promise.all(
-      voters.map((it) => started(program, ['serve', ...this.flagsOf(it)])),
+      voters.map((it) => startServer(program, ['serve', ...this.flagsOf(it)])),
     );
-    const ours = await this.#served(served.revision);
-    assert.equal((await this.#listed()).length, voters.length);
+    const ours = await this.#readServedState(served.revision);
+    assert.equal((await this.#listMembers()).length, voters.length);
     assert.ok(ours.revision >= served.revision);
     assert.deepEqual(
       isBusy && voters.length > 1 ? { ...ours, revision: served.revision } : ours,
       served,
     );
     await this.write(1);
-    await Promise.all(members.map(killed));
+    await Promise.all(members.map(killAndWait));
     for (const voter of voters) await this.#removeStore(voter);
     await this.start();
-    return { served, printed };
+    return { served, restoreOutput };
   }
 }

@@ -9,7 +9,7 @@ import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { StoreClient } from '../backups.ts';
 import { post, program } from '../members.ts';
-import { b64, killed, sendEveryKind, siteAt, started } from './etcd.ts';
+import { b64, killAndWait, newMemberConfig, sendAllRequestKinds, startServer } from './etcd.ts';
 import { EtcdCluster } from './etcd-cluster.ts';
 import { newDirectory } from './states.ts';
 
@@ -38,24 +38,24 @@ for (const [version, etcd] of Object.entries(releases)) {
   for (const flags of version === '3.5.16' ? [[], [withSnapshots]] : [[withSnapshots]]) {
     test(`the store migrates from etcd ${version} after learners were promoted, and members moved and removed ${flags}`, async (t) => {
       const etcdCluster = etcdClusterOf(t, etcd, ...flags);
-      await etcdCluster.found(['a']);
+      await etcdCluster.bootstrap(['a']);
       await etcdCluster.move('a');
       await etcdCluster.compare();
-      for (const name of ['b', 'c', 'd']) await etcdCluster.grow(name);
+      for (const name of ['b', 'c', 'd']) await etcdCluster.addAndPromote(name);
       await etcdCluster.move('c');
       await etcdCluster.remove('b');
       await etcdCluster.addLearner('e');
       await etcdCluster.write();
       const fixture = `grown-${version}${flags.length > 0 ? '' : '-without-snapshot'}`;
-      const { printed } = await etcdCluster.compare({ fixture });
-      assert.match(printed, /the learner .* is not migrated/);
+      const { restoreOutput } = await etcdCluster.compare({ fixture });
+      assert.match(restoreOutput, /the learner .* is not migrated/);
     });
   }
 
   test(`the store migrates from a killed etcd ${version} on which authentication was enabled and disabled`, async (t) => {
     const etcdCluster = etcdClusterOf(t, etcd, lateCommits);
-    await etcdCluster.found(['a']);
-    await sendEveryKind(etcdCluster.port);
+    await etcdCluster.bootstrap(['a']);
+    await sendAllRequestKinds(etcdCluster.port);
     await etcdCluster.compare();
     await etcdCluster.call('auth/enable');
     etcdCluster.isRoot = true;
@@ -70,14 +70,14 @@ for (const [version, etcd] of Object.entries(releases)) {
     await post(etcdCluster.port, 'kv/put', { key: b64('not of app') }, `${token}`);
     const success = [reading, { requestPut: { key: b64('app/after a refused read') } }];
     await post(etcdCluster.port, 'kv/txn', { success }, `${token}`);
-    const { printed } = await etcdCluster.compare({ fixture: `users-${version}` });
-    assert.match(printed, /^ {2}\d: permission denied$/m);
+    const { restoreOutput } = await etcdCluster.compare({ fixture: `users-${version}` });
+    assert.match(restoreOutput, /^ {2}\d: permission denied$/m);
   });
 
   for (const names of version === '3.6' ? [['a'], ['a', 'b', 'c']] : [['a', 'b', 'c']]) {
     test(`the store migrates from etcd ${version} with members ${names} after a dry run under load and a kill`, async (t) => {
       const etcdCluster = etcdClusterOf(t, etcd, '--snapshot-count=300');
-      await etcdCluster.found(names);
+      await etcdCluster.bootstrap(names);
       const client = await StoreClient.of({ ports: [etcdCluster.port] });
       const acknowledged: string[] = [];
       const writers = Array.from({ length: 16 }, async (_, writer) => {
@@ -103,30 +103,30 @@ for (const [version, etcd] of Object.entries(releases)) {
 
   test(`the store migrates from etcd ${version} after quorum loss and --force-new-cluster`, async (t) => {
     const etcdCluster = etcdClusterOf(t, etcd, withSnapshots);
-    await etcdCluster.found(['a', 'b', 'c']);
+    await etcdCluster.bootstrap(['a', 'b', 'c']);
     await etcdCluster.write(9);
-    for (const name of ['b', 'c']) await etcdCluster.lose(name);
+    for (const name of ['b', 'c']) await etcdCluster.discard(name);
     await etcdCluster.kill();
     await etcdCluster.start('--force-new-cluster');
     await etcdCluster.write();
     await etcdCluster.compare();
-    await etcdCluster.grow('d');
+    await etcdCluster.addAndPromote('d');
     await etcdCluster.compare();
   });
 }
 
 test('the store migrates from an etcd that was restored on 3.4 and then upgraded to 3.7', async (t) => {
   const etcdCluster = etcdClusterOf(t, releases['3.4.13']);
-  await etcdCluster.found(['a', 'b', 'c']);
+  await etcdCluster.bootstrap(['a', 'b', 'c']);
   await etcdCluster.write();
-  await etcdCluster.found(
+  await etcdCluster.bootstrap(
     ['d', 'e'],
     ['etcdctl-3.4.13', 'snapshot', 'restore', await etcdCluster.backup()],
   );
   await etcdCluster.write();
   await etcdCluster.compare({ fixture: 'restored-3.4.13' });
   await etcdCluster.upgrade(releases['3.5.16'], 5);
-  await etcdCluster.grow('f');
+  await etcdCluster.addAndPromote('f');
   await etcdCluster.move('e');
   await etcdCluster.compare({ fixture: 'upgraded-3.5.16' });
   await etcdCluster.upgrade(releases['3.5.37'], 5);
@@ -140,9 +140,9 @@ test('the store migrates from an etcd that was restored on 3.4 and then upgraded
 
 test('the store migrates from etcd 3.6 with stale members left by a restore on 3.4', async (t) => {
   const etcdCluster = etcdClusterOf(t, releases['3.4.13'], withSnapshots);
-  await etcdCluster.found(['a', 'b']);
+  await etcdCluster.bootstrap(['a', 'b']);
   await etcdCluster.write();
-  await etcdCluster.found(
+  await etcdCluster.bootstrap(
     ['d', 'e'],
     ['etcdctl-3.4.13', 'snapshot', 'restore', await etcdCluster.backup()],
   );
@@ -156,8 +156,8 @@ test('the store migrates from etcd 3.6 with stale members left by a restore on 3
 for (const flags of [[], [withSnapshots]]) {
   test(`the store migrates from etcd 3.6 whose database missed membership changes under 3.5.16 ${flags}`, async (t) => {
     const etcdCluster = etcdClusterOf(t, releases['3.5.16'], ...flags);
-    await etcdCluster.found(['a', 'b']);
-    await etcdCluster.grow('c');
+    await etcdCluster.bootstrap(['a', 'b']);
+    await etcdCluster.addAndPromote('c');
     await etcdCluster.move('c');
     await etcdCluster.write(9);
     // If there was a snapshot, etcd 3.6 reverts member c to its original address, and does not raise the cluster
@@ -178,8 +178,8 @@ for (const flags of [[], [withSnapshots]]) {
 
 test('the store migrates from etcd 3.5.16 when one voter stopped before the others', async (t) => {
   const etcdCluster = etcdClusterOf(t, releases['3.5.16']);
-  await etcdCluster.found(['a']);
-  for (const name of ['b', 'c']) await etcdCluster.grow(name);
+  await etcdCluster.bootstrap(['a']);
+  for (const name of ['b', 'c']) await etcdCluster.addAndPromote(name);
   await etcdCluster.kill(['c']);
   await etcdCluster.write();
   await etcdCluster.compare();
@@ -187,16 +187,19 @@ test('the store migrates from etcd 3.5.16 when one voter stopped before the othe
 
 test('the store migrates from a restored etcd whose confState still lists the former voters', async (t) => {
   const etcdCluster = etcdClusterOf(t, releases['3.6']);
-  await etcdCluster.found(['a', 'b', 'c']);
+  await etcdCluster.bootstrap(['a', 'b', 'c']);
   await etcdCluster.write();
-  await etcdCluster.found(['d'], ['etcdutl', 'snapshot', 'restore', await etcdCluster.backup()]);
+  await etcdCluster.bootstrap(
+    ['d'],
+    ['etcdutl', 'snapshot', 'restore', await etcdCluster.backup()],
+  );
   await etcdCluster.write();
   await etcdCluster.compare({ fixture: 'restored-3.6' });
 });
 
 test('migration keeps a learner out of the voters, although etcd 3.5.16 lists it as a voter after a member update', async (t) => {
   const etcdCluster = etcdClusterOf(t, releases['3.5.16']);
-  await etcdCluster.found(['a']);
+  await etcdCluster.bootstrap(['a']);
   await etcdCluster.addLearner('b');
   await etcdCluster.move('b');
   const { status } = await post(etcdCluster.port, 'cluster/member/promote', {
@@ -211,8 +214,8 @@ test('migration keeps a learner out of the voters, although etcd 3.5.16 lists it
 
 for (const version of ['3.5.16', '3.6'] as const) {
   test(`the store migrates from etcd ${version} that ran without authentication on a backup of this store`, async (t) => {
-    const { port, flags } = await siteAt('s', newDirectory());
-    const store = await started(program, ['serve', ...flags]);
+    const { port, flags } = await newMemberConfig('s', newDirectory());
+    const store = await startServer(program, ['serve', ...flags]);
     const root = { name: 'root', password: 'first' };
     await post(port, 'auth/user/add', root);
     await post(port, 'auth/role/add', { name: 'root' });
@@ -221,13 +224,13 @@ for (const version of ['3.5.16', '3.6'] as const) {
     const { token } = (await post(port, 'auth/authenticate', root)).body;
     const backup = join(newDirectory(), 'db');
     writeFileSync(backup, await (await StoreClient.of({ ports: [port] })).backup(`${token}`));
-    await killed(store);
+    await killAndWait(store);
 
     const etcdCluster = etcdClusterOf(t, releases[version], lateCommits);
-    await etcdCluster.found(['a'], ['etcdutl', 'snapshot', 'restore', backup]);
+    await etcdCluster.bootstrap(['a'], ['etcdutl', 'snapshot', 'restore', backup]);
     await etcdCluster.write();
-    const { printed } = await etcdCluster.compare({ fixture: `back-from-${version}` });
-    assert.match(printed, /authentication is off, as in etcd/);
+    const { restoreOutput } = await etcdCluster.compare({ fixture: `back-from-${version}` });
+    assert.match(restoreOutput, /authentication is off, as in etcd/);
     await etcdCluster.call('auth/user/delete', { name: 'root' });
     await etcdCluster.compare();
   });

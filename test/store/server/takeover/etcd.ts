@@ -11,14 +11,14 @@ export const skip: string | false =
     ? false
     : 'etcd and etcdutl are not installed: make integration';
 
-export interface Site {
+export interface MemberConfig {
   readonly port: number;
   readonly peer: string;
   /** The member's flags, except `--initial-cluster`. */
   readonly flags: readonly string[];
 }
 
-export async function siteAt(name: string, directory: string): Promise<Site> {
+export async function newMemberConfig(name: string, directory: string): Promise<MemberConfig> {
   const [port = 0, peerPort] = await freePorts(2);
   const [url, peer] = [`http://127.0.0.1:${port}`, `http://127.0.0.1:${peerPort}`];
   const flags = [
@@ -30,15 +30,15 @@ export async function siteAt(name: string, directory: string): Promise<Site> {
 }
 
 /** Resolves when etcd or the store serves clients. */
-export async function started(program: string, args: readonly string[]): Promise<Child> {
+export async function startServer(program: string, args: readonly string[]): Promise<Child> {
   const child = new Child(program, [...args]);
-  after(() => killed(child));
+  after(() => killAndWait(child));
   await child.until(({ stderr }) => /ready to serve client requests/.test(stderr));
   await child.until(({ stderr }) => /serving (insecure )?client (traffic|requests)/.test(stderr));
   return child;
 }
 
-export async function killed(child: Child): Promise<void> {
+export async function killAndWait(child: Child): Promise<void> {
   child.process.kill('SIGKILL');
   await child.ended;
 }
@@ -46,7 +46,7 @@ export async function killed(child: Child): Promise<void> {
 export const b64 = (text: string): string => Buffer.from(text).toString('base64');
 
 /** Sends requests of every kind. etcd rejects many of them, some only at apply time. */
-export async function sendEveryKind(port: number): Promise<void> {
+export async function sendAllRequestKinds(port: number): Promise<void> {
   let token: string | undefined;
   const call = (path: string, body: object = {}) => post(port, path, body, token);
   const login = async (name: string, password: string): Promise<void> => {
@@ -55,7 +55,7 @@ export async function sendEveryKind(port: number): Promise<void> {
   };
   const pair = (key: string, more = {}) => ({ key: b64(key), value: b64(`of ${key}`), ...more });
   const put = (key: string, more = {}) => call('kv/put', pair(key, more));
-  const putting = (key: string) => [{ requestPut: pair(key) }];
+  const putOperations = (key: string) => [{ requestPut: pair(key) }];
   const grant = (name: string, permType: string, key: string, end = '') =>
     call('auth/role/grant', { name, perm: { permType, key: b64(key), range_end: b64(end) } });
 
@@ -71,13 +71,13 @@ export async function sendEveryKind(port: number): Promise<void> {
   await call('kv/compaction', { revision: 900 });
   for (let round = 0; round < 2; round++) {
     const compare = [{ key: b64('once'), target: 'VERSION', version: 0 }];
-    const failure = [{ requestTxn: { success: putting('again') } }];
-    await call('kv/txn', { compare, success: putting('once'), failure });
+    const failure = [{ requestTxn: { success: putOperations('again') } }];
+    await call('kv/txn', { compare, success: putOperations('once'), failure });
   }
   for (const revision of [3, 10]) {
     const success = [
       { requestRange: { key: b64('key 0'), revision } },
-      ...putting(`at ${revision}`),
+      ...putOperations(`at ${revision}`),
     ];
     await call('kv/txn', { success });
   }
@@ -85,7 +85,7 @@ export async function sendEveryKind(port: number): Promise<void> {
   await call('maintenance/alarm', { action: 'ACTIVATE', memberID: 5, alarm: 'NOSPACE' });
   await put('refused when full');
   await call('kv/txn', {
-    failure: putting('x'),
+    failure: putOperations('x'),
     success: [{ requestDeleteRange: { key: b64('once') } }],
   });
   await call('lease/grant', { ID: 5, TTL: 5000 });
@@ -115,7 +115,10 @@ export async function sendEveryKind(port: number): Promise<void> {
   await put('revoked');
   await put('app/with the lease of root', { lease: 3 });
   await call('kv/deleterange', { key: b64('of root') });
-  await call('kv/txn', { success: putting('app/half'), failure: putting('other half') });
+  await call('kv/txn', {
+    success: putOperations('app/half'),
+    failure: putOperations('other half'),
+  });
   await call('lease/revoke', { ID: 3 });
   await call('auth/role/add', { name: 'refused' });
   await login('root', 'first');

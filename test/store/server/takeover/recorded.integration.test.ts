@@ -7,16 +7,16 @@ import { test } from 'node:test';
 import type { AccessState } from '../../../../src/store/mvcc/access.ts';
 import { readBootstrap } from '../../../../src/store/server/cluster/bootstrap.ts';
 import { formatInitialCluster } from '../../../../src/store/server/restore/plan.ts';
-import { newDirectory, recordedEtcd, recordedNames, restored, stateOf } from './states.ts';
+import { newDirectory, recordedEtcd, recordedNames, runRestore, stateOf } from './states.ts';
 
-const takenOver = ({ data, name }: ReturnType<typeof recordedEtcd>) =>
-  restored(data, '--data-dir', data, '--name', name);
+const migrate = ({ data, name }: ReturnType<typeof recordedEtcd>) =>
+  runRestore(data, '--data-dir', data, '--name', name);
 
-for (const story of recordedNames()) {
-  test(`${story}: after migration from etcd, the store serves what etcd served after its restart`, async () => {
-    const etcd = recordedEtcd(story);
+for (const recording of recordedNames()) {
+  test(`${recording}: after migration from etcd, the store serves what etcd served after its restart`, async () => {
+    const etcd = recordedEtcd(recording);
     const { data, served } = etcd;
-    const { from, bumpRevision } = await takenOver(etcd);
+    const { from, bumpRevision } = await migrate(etcd);
     const { keys, access } = await stateOf(data);
     const members = readBootstrap({ dataDir: data })?.etcdPeerURLs ?? [];
     assert.deepEqual(members.map(([name, urls]) => `${name}=${urls}`).sort(), served.voters);
@@ -30,23 +30,23 @@ for (const story of recordedNames()) {
 }
 
 test('the etcd migration report counts rejected writes by reason', async () => {
-  const refusedIn = async (story: string) =>
-    Object.fromEntries((await takenOver(recordedEtcd(story))).etcd?.refused ?? []);
+  const rejectedWritesIn = async (recording: string) =>
+    Object.fromEntries((await migrate(recordedEtcd(recording))).etcd?.refused ?? []);
   // Up to 3.6, etcd ignores a transaction's reads during WAL replay, so they cannot make it fail.
-  assert.deepEqual(await refusedIn('users-3.6'), {
+  assert.deepEqual(await rejectedWritesIn('users-3.6'), {
     'user name is empty': 1,
     'permission denied': 1,
   });
-  assert.deepEqual(await refusedIn('users-3.7.5'), {
+  assert.deepEqual(await rejectedWritesIn('users-3.7.5'), {
     'user name is empty': 1,
     'permission denied': 2,
   });
-  assert.deepEqual(await refusedIn('back-from-3.6'), {});
+  assert.deepEqual(await rejectedWritesIn('back-from-3.6'), {});
 });
 
 test('authentication stays off when migrating from an etcd that ran without it on a backup of this store', async () => {
   const database = join(recordedEtcd('back-from-3.6').data, 'member/snap/db');
-  const { findings } = await restored(database, '--data-dir', newDirectory());
+  const { findings } = await runRestore(database, '--data-dir', newDirectory());
   assert.match(findings.map(({ text }) => text).join(), /is off, as in etcd.*etcdctl auth enable/);
 });
 
@@ -55,21 +55,21 @@ test("migration skips a corrupt etcd snapshot, and without any snapshot requires
     readdirSync(join(data, 'member/snap'))
       .filter((name) => name.endsWith('.snap'))
       .map((name) => join(data, 'member/snap', name));
-  const withoutSnapshots = (story: string) => {
-    const etcd = recordedEtcd(story);
+  const withoutSnapshots = (recording: string) => {
+    const etcd = recordedEtcd(recording);
     for (const path of snapshotsOf(etcd)) rmSync(path);
     return etcd;
   };
-  const damaged = recordedEtcd('restored-3.4.13');
-  for (const path of snapshotsOf(damaged)) {
+  const corrupt = recordedEtcd('restored-3.4.13');
+  for (const path of snapshotsOf(corrupt)) {
     writeFileSync(
       path,
       readFileSync(path, 'latin1').replaceAll('127.0.0.1', '127.0.0.2'),
       'latin1',
     );
   }
-  assert.equal(formatInitialCluster(await takenOver(damaged)), damaged.served.voters.join());
+  assert.equal(formatInitialCluster(await migrate(corrupt)), corrupt.served.voters.join());
   const agreeing = withoutSnapshots('grown-3.5.37');
-  assert.equal(formatInitialCluster(await takenOver(agreeing)), agreeing.served.voters.join());
-  await assert.rejects(takenOver(withoutSnapshots('grown-3.5.16')), /members cannot be determined/);
+  assert.equal(formatInitialCluster(await migrate(agreeing)), agreeing.served.voters.join());
+  await assert.rejects(migrate(withoutSnapshots('grown-3.5.16')), /members cannot be determined/);
 });

@@ -10,7 +10,7 @@ import { newDirectory } from './states.ts';
 const namespaces = ['--map-root-user', '--net', '--mount', '--pid', '--fork', '--mount-proc'];
 
 /** The layers are on two file systems, as in most containers. All processes end with the shell. */
-const mounting = `
+const mountScript = `
   cd "$1"; mkdir lower layers merged
   mount -t tmpfs none layers; mkdir layers/upper layers/work
   mount -t overlay none -o lowerdir=lower,upperdir=layers/upper,workdir=layers/work,xino=off merged`;
@@ -20,12 +20,13 @@ const inNamespaces = (script: string): string[] => [
 ];
 
 const skip =
-  spawnSync('unshare', inNamespaces(mounting)).status !== 0 && 'it needs root, to mount overlayfs';
+  spawnSync('unshare', inNamespaces(mountScript)).status !== 0 &&
+  'it needs root, to mount overlayfs';
 
 test('restore refuses to migrate an etcd that is still running in another PID namespace', {
   skip,
 }, async () => {
-  const script = `${mounting}
+  const script = `${mountScript}
     PATH=$PATH:/usr/sbin; ip link set lo up
     etcd --data-dir merged/etcd 2>log & etcd=$!
     until grep -q "serving client traffic" log; do sleep 0.1; done

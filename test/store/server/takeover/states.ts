@@ -19,7 +19,7 @@ after(() => rmSync(root, { recursive: true }));
 
 export const newDirectory = (): string => mkdtempSync(join(root, 'd'));
 
-export const restored = (source: string, ...flags: readonly string[]): Promise<RestoreReport> =>
+export const runRestore = (source: string, ...flags: readonly string[]): Promise<RestoreReport> =>
   restore(
     { source, skipHashCheck: true, bumpRevision: undefined, onProgress() {} },
     parseMemberFlags(flags, {}),
@@ -73,7 +73,7 @@ export const etcdDirectory = (version?: string): string =>
   });
 
 /** What clients of etcd or of the store see, in the form of the JSON gateway. */
-export interface Served {
+export interface ServedState {
   /** The voters, in the format of `--initial-cluster`. */
   readonly voters: readonly string[];
   readonly revision: number;
@@ -92,11 +92,11 @@ interface RecordedEtcd {
   /** The contents of each file in base64, keyed by path. */
   readonly files: { readonly [path: string]: string };
   readonly name: string;
-  readonly served: Served;
+  readonly served: ServedState;
 }
 
 /** Reads a stopped etcd's files. Returns a function that saves them as a fixture, if `FIXTURE` names a directory. */
-export function keepDirectory(
+export function captureFixture(
   name: string,
   directory: string,
 ): (rest: Omit<RecordedEtcd, 'files'>) => void {

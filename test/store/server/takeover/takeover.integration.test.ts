@@ -24,62 +24,62 @@ import {
   firstSegment,
   fixture,
   newDirectory,
-  restored,
+  runRestore,
   stateOf,
   stateOfDatabase,
 } from './states.ts';
 
-const prepared = (...flags: readonly string[]): Promise<void> =>
+const prepare = (...flags: readonly string[]): Promise<void> =>
   prepareDirectory(parseMemberFlags(flags, {}), () => {});
 
 for (const version of ['3.4', '3.6']) {
   test(`migration from etcd ${version} reproduces its state, and leaves its files unchanged`, async () => {
     const data = etcdDirectory(version);
-    const { bumpRevision, etcd } = await restored(data, '--data-dir', data);
+    const { bumpRevision, etcd } = await runRestore(data, '--data-dir', data);
     assert.equal(bumpRevision, 0);
     assert.ok((etcd?.unappliedEntries ?? 0) > 50);
     const last = join(directoryWith({ db: fixture('last.db', version) }), 'db');
     assert.deepEqual(await stateOf(data), await stateOfDatabase(last));
     assert.deepEqual(readFileSync(join(data, firstSegment)), fixture('wal', version));
     assert.deepEqual(readFileSync(join(data, 'member/snap/db')), fixture('first.db', version));
-    await prepared('--data-dir', data);
-    await assert.rejects(restored(data, '--data-dir', data), /will not be overwritten/);
+    await prepare('--data-dir', data);
+    await assert.rejects(runRestore(data, '--data-dir', data), /will not be overwritten/);
   });
 }
 
 test('a member refuses to start empty next to etcd data, and prints the restore command', async () => {
   const data = etcdDirectory();
   const command = `raftwright restore ${data} --name=default --data-dir=${data}$`;
-  await assert.rejects(prepared('--data-dir', data), new RegExp(command));
+  await assert.rejects(prepare('--data-dir', data), new RegExp(command));
   for (const path of [firstSegment, 'member/snap/db']) {
     await assert.rejects(
-      prepared('--data-dir', directoryWith({ [path]: '' })),
+      prepare('--data-dir', directoryWith({ [path]: '' })),
       /contains etcd data/,
     );
   }
   const wal = ['--wal-dir', join(data, 'member/wal')];
-  await assert.rejects(prepared('--data-dir', newDirectory(), ...wal), /contains etcd's log/);
+  await assert.rejects(prepare('--data-dir', newDirectory(), ...wal), /contains etcd's log/);
 
   const before = process.cwd();
   process.chdir(directoryWith({ [`a b.etcd/${firstSegment}`]: '' }));
   try {
     for (const flags of [[], ['--data-dir=']]) {
       await assert.rejects(
-        prepared('--name', 'a b', ...flags),
+        prepare('--name', 'a b', ...flags),
         /restore 'a b.etcd' '--name=a b' '--data-dir=a b.etcd'$/,
       );
     }
-    await prepared('--name', 'other');
-    await prepared('--name', 'a b', '--data-dir', 'raftwright.data');
-    await restored(data, '--name', 'other');
-    await prepared('--name', 'other');
-    await assert.rejects(prepared('--name', 'a b'), /a b.etcd contains etcd data/);
+    await prepare('--name', 'other');
+    await prepare('--name', 'a b', '--data-dir', 'raftwright.data');
+    await runRestore(data, '--name', 'other');
+    await prepare('--name', 'other');
+    await assert.rejects(prepare('--name', 'a b'), /a b.etcd contains etcd data/);
     // Members on one host get separate default data directories, unless raftwright.data already exists.
     const local = ['--name=x', '--initial-cluster=x=http://127.0.0.1:1,y=http://localhost:2'];
     assert.equal(parseMemberFlags(local, {}).dataDir, 'raftwright.data');
     rmSync('raftwright.data', { recursive: true });
     assert.equal(parseMemberFlags(local, {}).dataDir, 'x.etcd');
-    await restored(data, '--data-dir', 'default.etcd');
+    await runRestore(data, '--data-dir', 'default.etcd');
     assert.equal(parseMemberFlags([], {}).dataDir, 'default.etcd');
   } finally {
     process.chdir(before);
@@ -90,40 +90,40 @@ test('an interrupted migration from etcd can be repeated, and the error does not
   const data = etcdDirectory();
   for (const name of [interruptedMarker, 'members.json', '0000000001.wal'])
     writeFileSync(join(data, name), '');
-  await assert.rejects(prepared('--data-dir', data), /contains etcd data/);
+  await assert.rejects(prepare('--data-dir', data), /contains etcd data/);
   assert.throws(() => checkNotInterrupted(data), /repeat the migration of etcd's data/);
-  await restored(data, '--data-dir', data);
+  await runRestore(data, '--data-dir', data);
   assert.ok(!existsSync(join(data, interruptedMarker)));
 });
 
 test("with --wal-dir, the error for a repeated migration lists all of the store's files to move, and none of etcd's", async () => {
   const data = etcdDirectory();
   const flags = ['--data-dir', data, '--wal-dir', join(data, 'member/wal')];
-  const follow = async (attempt: Promise<unknown>): Promise<void> => {
+  const followAdvice = async (attempt: Promise<unknown>): Promise<void> => {
     const advice = await attempt.then(() => assert.fail('expected a rejection'), String);
     for (const path of advice.split(' away: ')[1]?.split(' ') ?? [])
       rmSync(path, { recursive: true });
   };
-  await restored(data, ...flags);
-  await prepared(...flags);
-  await follow(restored(data, ...flags));
-  await restored(data, ...flags);
-  await prepared(...flags);
+  await runRestore(data, ...flags);
+  await prepare(...flags);
+  await followAdvice(runRestore(data, ...flags));
+  await runRestore(data, ...flags);
+  await prepare(...flags);
   rmSync(join(data, 'member/wal/0000000001.wal'));
-  await follow(prepared('--data-dir', data));
+  await followAdvice(prepare('--data-dir', data));
   assert.deepEqual(readdirSync(data), ['member']);
   assert.deepEqual(readFileSync(join(data, firstSegment)), fixture('wal'));
 });
 
 test("the store's own WAL in member/wal is not mistaken for etcd data", async () => {
   const data = newDirectory();
-  for (const _ of [1, 2]) await prepared('--data-dir', data, '--wal-dir', join(data, 'member/wal'));
+  for (const _ of [1, 2]) await prepare('--data-dir', data, '--wal-dir', join(data, 'member/wal'));
 });
 
 type Field = readonly [number: number, value: number | string | Uint8Array];
 type LogRecord = readonly [type: number, data: Uint8Array];
 
-function encoded(...fields: readonly Field[]): Buffer {
+function encodeFields(...fields: readonly Field[]): Buffer {
   const writer = new Writer();
   for (const [number, value] of fields) {
     writer.varint(8 * number + (typeof value === 'number' ? 0 : 2));
@@ -135,23 +135,26 @@ function encoded(...fields: readonly Field[]): Buffer {
 
 const entry = (term: number, index: number, data: Uint8Array | string, type = 0): LogRecord => [
   2,
-  encoded([1, type], [2, term], [3, index], [4, data]),
+  encodeFields([1, type], [2, term], [3, index], [4, data]),
 ];
 const put = (term: number, index: number, key: string): LogRecord =>
-  entry(term, index, encoded([4, putRequest.encode({ key, value: 'v'.repeat(2000) })]));
+  entry(term, index, encodeFields([4, putRequest.encode({ key, value: 'v'.repeat(2000) })]));
 const [addVoter, remove, update, addLearner] = [0, 1, 2, 3];
 const change = (index: number, type: number, id: number, member: object): LogRecord =>
-  entry(term, index, encoded([2, type], [3, id], [4, JSON.stringify(member)]), 1);
+  entry(term, index, encodeFields([2, type], [3, id], [4, JSON.stringify(member)]), 1);
 const memberAt = (port: number, name = '') => ({ name, peerURLs: [`http://127.0.0.1:${port}`] });
-const committed = (index: number): LogRecord => [3, encoded([3, index])];
-const snapshot = (term: number, index: number): LogRecord => [5, encoded([1, index], [2, term])];
+const committed = (index: number): LogRecord => [3, encodeFields([3, index])];
+const snapshot = (term: number, index: number): LogRecord => [
+  5,
+  encodeFields([1, index], [2, term]),
+];
 
 /** Encodes an etcd WAL segment that continues the rolling checksum `before`. Also returns the final checksum. */
 function segment(before: number, records: readonly LogRecord[]): readonly [Buffer, number] {
   let crc = before;
   const frames = [[4, Buffer.alloc(0)] as const, ...records].map(([type, data]) => {
     crc = crc32c(data, 0, data.length, crc);
-    const record = encoded([1, type], [2, crc], [3, data]);
+    const record = encodeFields([1, type], [2, crc], [3, data]);
     const [head, padding] = [Buffer.alloc(8), -record.length & 7];
     head.writeUInt32LE(record.length);
     if (padding > 0) head[7] = 0x80 | padding;
@@ -161,7 +164,7 @@ function segment(before: number, records: readonly LogRecord[]): readonly [Buffe
 }
 
 /** The fixture's WAL without its trailing zeros, with its final checksum and its last entry's term and index. */
-const real = await (async () => {
+const recordedLog = await (async () => {
   const wal = fixture('wal');
   let [at, last] = [0, 0];
   for (; wal.readUInt32LE(at) > 0; at += 8 + wal.readUInt32LE(at) + ((wal[at + 7] ?? 0) & 7))
@@ -174,75 +177,90 @@ const real = await (async () => {
   const log = await EtcdLog.read([join(etcdDirectory(), firstSegment)], () => {});
   return { wal: wal.subarray(0, at), crc, ...log.last };
 })();
-const [term, next] = [real.term, real.index + 1];
+const [term, next] = [recordedLog.term, recordedLog.index + 1];
 const secondSegment = `member/wal/0000000000000001-${next.toString(16).padStart(16, '0')}.wal`;
 
-const continuedBy = (second: Buffer, more = {}): string =>
+const withSecondSegment = (second: Buffer, more = {}): string =>
   directoryWith({
     'member/snap/db': fixture('last.db'),
-    [firstSegment]: real.wal,
+    [firstSegment]: recordedLog.wal,
     [secondSegment]: second,
     ...more,
   });
-const continued = (...records: readonly LogRecord[]): string =>
-  continuedBy(segment(real.crc, records)[0]);
+const withRecords = (...records: readonly LogRecord[]): string =>
+  withSecondSegment(segment(recordedLog.crc, records)[0]);
 
 async function newKeysOf(data: string, ...flags: readonly string[]): Promise<string[]> {
-  await restored(data, '--data-dir', data, ...flags);
+  await runRestore(data, '--data-dir', data, ...flags);
   return (await stateOf(data)).keys.map(([key]) => key).filter((key) => key.startsWith('+'));
 }
 
 test('migration from etcd applies entries beyond the commit index, but not those that a later leader overwrote', async () => {
   const old = ['+kept', '+replaced', '+cut'].map((key, at) => put(term, next + at, key));
-  assert.deepEqual(await newKeysOf(continued(...old, put(term + 1, next + 1, '+new'))), [
+  assert.deepEqual(await newKeysOf(withRecords(...old, put(term + 1, next + 1, '+new'))), [
     '+kept',
     '+new',
   ]);
 });
 
 test('migration from etcd drops a torn last write, but rejects other corruption and gaps without leaving files', async () => {
-  const [whole] = segment(real.crc, [put(term, next, '+whole'), put(term, next + 1, '+torn')]);
+  const [whole] = segment(recordedLog.crc, [
+    put(term, next, '+whole'),
+    put(term, next + 1, '+torn'),
+  ]);
   for (const torn of [whole.subarray(0, -100), Buffer.from(whole).fill(0, 3072)]) {
-    assert.deepEqual(await newKeysOf(continuedBy(torn)), ['+whole']);
+    assert.deepEqual(await newKeysOf(withSecondSegment(torn)), ['+whole']);
   }
-  const noSpace = entry(term, next, encoded([10, encoded([1, 1], [3, 1])]));
-  const inner = encoded([2, encoded([2, putRequest.encode({ key: '+' })])]);
-  const nested = entry(term, next + 1, encoded([6, encoded([2, encoded([4, inner])])]));
+  const noSpace = entry(term, next, encodeFields([10, encodeFields([1, 1], [3, 1])]));
+  const inner = encodeFields([2, encodeFields([2, putRequest.encode({ key: '+' })])]);
+  const nested = entry(
+    term,
+    next + 1,
+    encodeFields([6, encodeFields([2, encodeFields([4, inner])])]),
+  );
   const withoutLog = etcdDirectory();
   rmSync(join(withoutLog, firstSegment));
   for (const [data, cause] of [
-    [continuedBy(Buffer.from(whole).fill(1, 1000, 1001)), /is damaged at byte/],
-    [continuedBy(whole, { [firstSegment]: Buffer.from(real.wal).fill(0, 1024, 1536) }), /damaged/],
-    [continuedBy(Buffer.from(whole).fill(0, 512, 1024)), /is damaged at byte/],
-    [continuedBy(segment(1, [])[0]), /does not follow the file before/],
-    [continued(put(term, next + 1, '+after a gap')), new RegExp(`lacks entry ${next}`)],
-    [continued(entry(term, next, encoded([77, 'new']))), /unknown kind 77/],
-    [continued(entry(term, next, encoded([10, encoded([1, 1], [3, 2])]))), /CORRUPT alarm/],
-    [continued(snapshot(term, next + 9), committed(next + 9)), /older than the snapshot/],
-    [continued([1, encoded([1, 7], [2, 7])]), /belongs to 7, which is not a member/],
-    [continued(noSpace, nested), /only some releases of etcd refuse/],
+    [withSecondSegment(Buffer.from(whole).fill(1, 1000, 1001)), /is damaged at byte/],
+    [
+      withSecondSegment(whole, {
+        [firstSegment]: Buffer.from(recordedLog.wal).fill(0, 1024, 1536),
+      }),
+      /damaged/,
+    ],
+    [withSecondSegment(Buffer.from(whole).fill(0, 512, 1024)), /is damaged at byte/],
+    [withSecondSegment(segment(1, [])[0]), /does not follow the file before/],
+    [withRecords(put(term, next + 1, '+after a gap')), new RegExp(`lacks entry ${next}`)],
+    [withRecords(entry(term, next, encodeFields([77, 'new']))), /unknown kind 77/],
+    [
+      withRecords(entry(term, next, encodeFields([10, encodeFields([1, 1], [3, 2])]))),
+      /CORRUPT alarm/,
+    ],
+    [withRecords(snapshot(term, next + 9), committed(next + 9)), /older than the snapshot/],
+    [withRecords([1, encodeFields([1, 7], [2, 7])]), /belongs to 7, which is not a member/],
+    [withRecords(noSpace, nested), /only some releases of etcd refuse/],
     [withoutLog, /If etcd uses --wal-dir, pass the same flag/],
   ] as const) {
-    await assert.rejects(restored(data, '--data-dir', data), cause);
+    await assert.rejects(runRestore(data, '--data-dir', data), cause);
     assert.deepEqual(readdirSync(data), ['member']);
   }
 });
 
 test('migration uses a snapshot that etcd received but did not install, instead of its older database and log', async () => {
-  const [second] = segment(real.crc, [
-    snapshot(term, real.index),
-    committed(real.index),
+  const [second] = segment(recordedLog.crc, [
+    snapshot(term, recordedLog.index),
+    committed(recordedLog.index),
     put(term, next, '+after'),
   ]);
   const data = directoryWith({
     'member/snap/db': fixture('first.db'),
-    [`member/snap/${real.index.toString(16).padStart(16, '0')}.snap.db`]: fixture('last.db'),
+    [`member/snap/${recordedLog.index.toString(16).padStart(16, '0')}.snap.db`]: fixture('last.db'),
     [secondSegment.replace('member/wal', 'elsewhere')]: second,
-    [firstSegment.replace('member/wal', 'elsewhere')]: real.wal,
+    [firstSegment.replace('member/wal', 'elsewhere')]: recordedLog.wal,
   });
   const walDir = ['--wal-dir', join(data, 'elsewhere')];
   assert.equal(
-    (await restored(data, '--data-dir', newDirectory(), ...walDir)).etcd?.unappliedEntries,
+    (await runRestore(data, '--data-dir', newDirectory(), ...walDir)).etcd?.unappliedEntries,
     1,
   );
   assert.deepEqual(await newKeysOf(data, ...walDir), ['+after']);
@@ -253,25 +271,25 @@ test("migration keeps etcd's voters, and only those with identical logs form a c
     change(next, addVoter, 2, memberAt(2, 'f')),
     change(next + 1, addVoter, 3, memberAt(3, 'g')),
   ];
-  const taken = (name: string, more: readonly LogRecord[], ...flags: readonly string[]) => {
-    const data = continued(...three, ...more);
-    return restored(data, '--data-dir', data, '--name', name, ...flags);
+  const migrateAs = (name: string, more: readonly LogRecord[], ...flags: readonly string[]) => {
+    const data = withRecords(...three, ...more);
+    return runRestore(data, '--data-dir', data, '--name', name, ...flags);
   };
-  const e = await taken('e', []);
+  const e = await migrateAs('e', []);
   assert.deepEqual([e.members, e.bumpRevision], [['e', 'f', 'g'], 0]);
-  assert.equal((await taken('f', [entry(term + 1, next + 2, '')])).cluster, e.cluster);
-  assert.notEqual((await taken('g', [put(term, next + 2, '+')])).cluster, e.cluster);
-  assert.equal((await taken('f', [], '--initial-cluster-token=prod')).cluster, e.cluster);
+  assert.equal((await migrateAs('f', [entry(term + 1, next + 2, '')])).cluster, e.cluster);
+  assert.notEqual((await migrateAs('g', [put(term, next + 2, '+')])).cluster, e.cluster);
+  assert.equal((await migrateAs('f', [], '--initial-cluster-token=prod')).cluster, e.cluster);
   // A member that has lost its data must recognize the cluster.
   assert.ok(hasToken(e.cluster, 'prod'));
-  await assert.rejects(taken('h', []), /etcd's voters are e=/);
+  await assert.rejects(migrateAs('h', []), /etcd's voters are e=/);
   const added = (name: string) => [change(next + 2, addVoter, 4, memberAt(4, name))];
-  await assert.rejects(taken('e', added('f')), /Each voter needs a unique name/);
-  await assert.rejects(taken('e', added('')), /One voter has never started/);
+  await assert.rejects(migrateAs('e', added('f')), /Each voter needs a unique name/);
+  await assert.rejects(migrateAs('e', added('')), /One voter has never started/);
   const naming = '--initial-cluster=e=http://e:1,h=http://127.0.0.1:4';
-  assert.deepEqual((await taken('e', added(''), naming)).members, ['e', 'f', 'g', 'h']);
+  assert.deepEqual((await migrateAs('e', added(''), naming)).members, ['e', 'f', 'g', 'h']);
   // With --force-new-cluster the revision is raised, because the other voters may have had later revisions.
-  const alone = await taken('e', [], '--force-new-cluster');
+  const alone = await migrateAs('e', [], '--force-new-cluster');
   assert.deepEqual([alone.members, alone.bumpRevision], [['e'], null]);
 });
 
@@ -292,28 +310,30 @@ test('migration ignores membership changes that etcd rejected, and a stale --ini
     [remove, 9, {}],
     [addVoter, 9, memberAt(9, 'removed')],
   ] as const;
-  const data = continued(...changes.map(([type, id, it], at) => change(next + at, type, id, it)));
+  const data = withRecords(...changes.map(([type, id, it], at) => change(next + at, type, id, it)));
   const flags = ['--data-dir', data, '--name=e'];
-  assert.deepEqual((await restored(data, ...flags)).members, ['e', 'f', 'g', 'h']);
+  assert.deepEqual((await runRestore(data, ...flags)).members, ['e', 'f', 'g', 'h']);
   const old = parseMemberFlags([...flags, '--initial-cluster=e=http://e:1,h=http://h:1'], {});
   const { addresses } = await findBootstrap(old, null, realHost);
   assert.deepEqual([addresses['g'], addresses['h']], ['127.0.0.1:6', '127.0.0.1:8']);
 });
 
 test('migration from etcd warns when it drops keys of the v2 API', async () => {
-  const data = continued(entry(term, next, encoded([1, 7], [2, 'PUT'], [3, '/1/key'], [4, 'v'])));
-  const { findings } = await restored(data, '--data-dir', data);
+  const data = withRecords(
+    entry(term, next, encodeFields([1, 7], [2, 'PUT'], [3, '/1/key'], [4, 'v'])),
+  );
+  const { findings } = await runRestore(data, '--data-dir', data);
   assert.match(findings[0]?.text ?? '', /v2 API are not migrated/);
 });
 
 test("an etcd learner's directory can be migrated only with --force-new-cluster, which raises the revision", async () => {
-  const data = continued(
-    [1, encoded([1, 2], [2, 7])],
+  const data = withRecords(
+    [1, encodeFields([1, 2], [2, 7])],
     change(next, addLearner, 2, memberAt(2, 'f')),
   );
   const flags = ['--data-dir', data, '--name=f'];
-  await assert.rejects(restored(data, ...flags), /directory of a learner/);
-  assert.equal((await restored(data, ...flags, '--force-new-cluster')).bumpRevision, null);
+  await assert.rejects(runRestore(data, ...flags), /directory of a learner/);
+  assert.equal((await runRestore(data, ...flags, '--force-new-cluster')).bumpRevision, null);
 });
 
 test('migration ignores auth changes that etcd rejected, and fails rather than drop a write that etcd may have applied', async () => {
@@ -321,16 +341,20 @@ test('migration ignores auth changes that etcd rejected, and fails rather than d
   const { revision } = (await stateOfDatabase(database))['access'] as AccessState;
   const write = (key: string): Field => [4, putRequest.encode({ key })];
   const enable: Field = [1000, ''];
-  const addRole: Field = [1200, encoded([1, 'new'])];
+  const addRole: Field = [1200, encodeFields([1, 'new'])];
   /** Migrates a log of requests from root, each paired with the number of auth changes that its sender had seen. */
   const keysAfter = (...requests: readonly (readonly [Field, number])[]): Promise<string[]> => {
     const entries = [[enable, 0] as const, ...requests].map(([request, seen], at) =>
-      entry(term, next + at, encoded([100, encoded([2, 'root'], [3, revision + seen])], request)),
+      entry(
+        term,
+        next + at,
+        encodeFields([100, encodeFields([2, 'root'], [3, revision + seen])], request),
+      ),
     );
-    return newKeysOf(continued(...entries));
+    return newKeysOf(withRecords(...entries));
   };
-  const emptyKey: Field = [1203, encoded([1, 'app'], [2, encoded([1, 2], [3, '\0'])])];
-  const noBase64: Field = [1103, encoded([1, 'app'], [3, '$2a$'])];
+  const emptyKey: Field = [1203, encodeFields([1, 'app'], [2, encodeFields([1, 2], [3, '\0'])])];
+  const noBase64: Field = [1103, encodeFields([1, 'app'], [3, '$2a$'])];
   assert.deepEqual(await keysAfter([emptyKey, 0], [noBase64, 0], [write('+a'), 0]), ['+a']);
   assert.deepEqual(await keysAfter([addRole, 0], [write('+old'), 0], [write('+a'), 1]), ['+a']);
   await assert.rejects(keysAfter([addRole, 0], [write('+a'), 0]), /may be older than a change/);

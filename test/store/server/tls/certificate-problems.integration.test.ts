@@ -7,14 +7,14 @@ import { join } from 'node:path';
 import { after, test } from 'node:test';
 import { parseMemberFlags } from '../../../../src/store/server/config/flags.ts';
 import { checkMemberCertificates } from '../../../../src/store/server/start/key-material.ts';
-import { type Certificates, cases } from '../../x509/chains.ts';
+import { cases, type TestChain } from '../../x509/chains.ts';
 import { curve, has, issueCa, leaf, pemOf, revoke } from '../../x509/issuing.ts';
 import { flagsOf, type Side } from './settings.ts';
 
 const directory = mkdtempSync(join(tmpdir(), 'raftwright-judge-'));
 after(() => rmSync(directory, { recursive: true }));
 
-function written(name: string, contents: string | Buffer): string {
+function saveFile(name: string, contents: string | Buffer): string {
   writeFileSync(join(directory, name), contents);
   return join(directory, name);
 }
@@ -23,11 +23,14 @@ const root = issueCa(null);
 
 function diagnose(
   side: Side,
-  { shown, trusted }: Certificates,
+  { presented, trusted }: TestChain,
   ...more: readonly string[]
 ): string {
-  const pair = { certFile: written('cert', pemOf(shown)), keyFile: written('key', shown[0].key) };
-  const flags = flagsOf(side, pair, written('ca', pemOf([...trusted, root])));
+  const pair = {
+    certFile: saveFile('cert', pemOf(presented)),
+    keyFile: saveFile('key', presented[0].key),
+  };
+  const flags = flagsOf(side, pair, saveFile('ca', pemOf([...trusted, root])));
   const listen = `--listen-${side}-urls=https://127.0.0.1:1`;
   return checkMemberCertificates(parseMemberFlags([listen, ...flags, ...more], {}))
     .map(({ isFatal, what, cause }) => `${isFatal ? 'fatal' : 'warning'}: ${what}: ${cause}`)
@@ -36,30 +39,30 @@ function diagnose(
 
 test('the certificate self-check passes chains that etcd accepts, and reports the true cause for all others', () => {
   for (const each of cases) {
-    const fault = each.faultOf('serverAuth') ?? each.faultOf('clientAuth');
+    const rejection = each.rejectionFor('serverAuth') ?? each.rejectionFor('clientAuth');
     // Expired certificates and missing key usages have their own messages.
-    const expected = fault && new RegExp(`${fault.source}|has expired|lacks \\w+Auth`);
+    const expected = rejection && new RegExp(`${rejection.source}|has expired|lacks \\w+Auth`);
     assert.match(diagnose('peer', each), expected ?? /^$/, each.name);
   }
 });
 
-const signedByRoot = (order = {}): Certificates => ({ shown: [leaf(root, order)], trusted: [] });
+const signedByRoot = (spec = {}): TestChain => ({ presented: [leaf(root, spec)], trusted: [] });
 
 test('the certificate self-check allows an unknown CA on the client port, but not a weak signature', () => {
-  const stranger = issueCa(null);
-  assert.equal(diagnose('client', { shown: [leaf(stranger)], trusted: [] }), '');
-  const weak = issueCa(stranger, { hash: 'sha1' });
-  assert.match(diagnose('client', { shown: [leaf(weak), weak], trusted: [] }), /^fatal.*SHA-1/);
+  const unknownCa = issueCa(null);
+  assert.equal(diagnose('client', { presented: [leaf(unknownCa)], trusted: [] }), '');
+  const weak = issueCa(unknownCa, { hash: 'sha1' });
+  assert.match(diagnose('client', { presented: [leaf(weak), weak], trusted: [] }), /^fatal.*SHA-1/);
 });
 
 test('the certificate self-check reports keys that Go supports and Node.js does not', () => {
   assert.match(diagnose('client', signedByRoot({ keys: curve('P-224') })), /^fatal.*P-224/);
-  const mute = signedByRoot({ extensions: [has.usage('encipher')] });
-  assert.match(diagnose('client', mute), /^warning.*lacks digitalSignature/);
-  assert.equal(diagnose('client', mute, '--tls-min-version=TLS1.3'), '');
-  assert.equal(diagnose('peer', mute), '');
+  const encipherOnly = signedByRoot({ extensions: [has.usage('encipher')] });
+  assert.match(diagnose('client', encipherOnly), /^warning.*lacks digitalSignature/);
+  assert.equal(diagnose('client', encipherOnly, '--tls-min-version=TLS1.3'), '');
+  assert.equal(diagnose('peer', encipherOnly), '');
   assert.match(
-    diagnose('peer', mute, '--tls-max-version=TLS1.2'),
+    diagnose('peer', encipherOnly, '--tls-max-version=TLS1.2'),
     /^fatal.*lacks digitalSignature/,
   );
 });
@@ -67,9 +70,9 @@ test('the certificate self-check reports keys that Go supports and Node.js does 
 test("the certificate self-check applies the member's own allowed names and revocation list", () => {
   const own = signedByRoot();
   assert.match(diagnose('peer', own, '--peer-cert-allowed-cn=other'), /^warning.*not allowed/);
-  const list = `--peer-crl-file=${written('crl', revoke(root, own.shown))}`;
+  const list = `--peer-crl-file=${saveFile('crl', revoke(root, own.presented))}`;
   assert.match(diagnose('peer', own, list), /^fatal.*is revoked/);
-  written('crl', 'no list');
+  saveFile('crl', 'no list');
   assert.match(diagnose('peer', own, list), /^fatal.*list cannot be used/);
 });
 

@@ -22,7 +22,7 @@ import { discoverMembers, parseAddress } from '../../../../src/transport/index.t
 import {
   addressOf,
   freeAddresses,
-  listening,
+  listenLocally,
   openTestNode,
   stoppedClock,
   until,
@@ -35,7 +35,7 @@ import { filesOf, flagsOf } from './settings.ts';
 const directory = mkdtempSync(join(tmpdir(), 'raftwright-checks-'));
 after(() => rmSync(directory, { recursive: true }));
 
-function written(name: string, contents: string | Buffer): string {
+function saveFile(name: string, contents: string | Buffer): string {
   writeFileSync(join(directory, name), contents);
   return join(directory, name);
 }
@@ -44,9 +44,12 @@ const root = new TestCa();
 const intermediate = new TestCa(root);
 const good = root.issue('good', { names: 'IP:127.0.0.1,DNS:*.db.example' });
 const bad = root.issue('bad', { names: 'IP:192.0.2.1' });
-const below = intermediate.issue('below');
-const chained = { key: below.key, cert: Buffer.concat([below.cert, intermediate.cert]) };
-const listsBad = root.revoke(bad);
+const fromIntermediate = intermediate.issue('below');
+const chained = {
+  key: fromIntermediate.key,
+  cert: Buffer.concat([fromIntermediate.cert, intermediate.cert]),
+};
+const crlWithBad = root.revoke(bad);
 const derOf = (pem: string): Buffer => Buffer.from(pem.replace(/-----.*/g, ''), 'base64');
 
 // Overriding the system CAs is safe, because nothing else in this test process uses them.
@@ -61,7 +64,7 @@ async function clientPort(t: TestContext, flags: readonly string[]) {
   );
   const server = new SecureServer(tls, problems, (socket) => socket.end('welcome'));
   t.after(() => server.close());
-  const { host, port } = parseAddress(addressOf(await listening(server)));
+  const { host, port } = parseAddress(addressOf(await listenLocally(server)));
   /** The last TLS session for each certificate, which the next connection tries to resume. */
   const sessions = new Map<object, Buffer>();
   const call = (options: ConnectionOptions): Promise<string | null> =>
@@ -94,10 +97,10 @@ test('only the TLS versions and cipher suites in the flags are accepted', async 
 });
 
 test('a client is rejected as soon as the CRL lists it, and all clients are rejected while the CRL is missing', async (t) => {
-  const file = written('clients.crl', root.revoke());
+  const file = saveFile('clients.crl', root.revoke());
   const { call, textOf } = await clientPort(t, [`--client-crl-file=${file}`]);
   assert.ok(await call(bad));
-  writeFileSync(file, derOf(listsBad));
+  writeFileSync(file, derOf(crlWithBad));
   assert.equal(await call(bad), null);
   assert.match(textOf('client-tls:revoked'), /is revoked \(serial number \w+\).*--client-crl-file/);
   for (const each of [good, chained, chained]) assert.ok(await call(each));
@@ -107,21 +110,21 @@ test('a client is rejected as soon as the CRL lists it, and all clients are reje
 });
 
 test('the last CRL stays in use while reads of its file hang', async (t) => {
-  const file = written('hanging.crl', listsBad);
+  const file = saveFile('hanging.crl', crlWithBad);
   const { call } = await clientPort(t, [`--client-crl-file=${file}`]);
   rmSync(file);
   // Simulate a hanging file with a FIFO, whose reads block until it has a writer.
   execFileSync('mkfifo', [file]);
   const outcomes = [await call(good), await call(bad)];
   const pipe = openSync(file, 'w');
-  renameSync(written('next.crl', root.revoke()), file);
+  renameSync(saveFile('next.crl', root.revoke()), file);
   closeSync(pipe);
   assert.deepEqual(outcomes.map(Boolean), [true, false]);
   while (!(await call(bad)));
 });
 
 test('revoking a CA rejects its clients, even if they try to resume a TLS session', async (t) => {
-  const file = written('both.crl', listsBad + root.revoke(intermediate));
+  const file = saveFile('both.crl', crlWithBad + root.revoke(intermediate));
   const { call } = await clientPort(t, [`--client-crl-file=${file}`]);
   for (const each of [chained, chained, bad]) assert.equal(await call(each), null);
   assert.ok(await call(good));
@@ -140,7 +143,7 @@ test('a client cannot renegotiate TLS after it was verified', async (t) => {
   const tls = readCertificates(filesOf('client', flagsOf('client', good, root.certFile)));
   const server = new SecureServer(tls, undefined, (socket) => socket.resume().write('welcome'));
   t.after(() => server.close());
-  const { host, port } = parseAddress(addressOf(await listening(server)));
+  const { host, port } = parseAddress(addressOf(await listenLocally(server)));
   const socket = connect({ host, port, ca: root.cert, ...good, maxVersion: 'TLSv1.2' });
   t.after(() => socket.destroy());
   await once(socket, 'data');
@@ -159,19 +162,19 @@ test('a client without a certificate gets the matching TLS alert', async (t) => 
 test('CAs that cross-sign each other are not passed to OpenSSL', () => {
   const [one, other] = [issueCa(null), issueCa(null)];
   const crossed = [issueCa(other, one), issueCa(one, other)];
-  const file = written('crossed.pem', pemOf([...crossed, one, other]));
+  const file = saveFile('crossed.pem', pemOf([...crossed, one, other]));
   const { ca, caCertificates } = readCertificates(filesOf('client', flagsOf('client', good, file)));
   assert.deepEqual(ca, [one.cert, other.cert]);
   assert.equal(caCertificates.length, 4);
 });
 
 test('a truncated or invalid CRL rejects all certificates, and is reported', () => {
-  const der = derOf(listsBad);
-  const wrong = [root.cert, derOf(String(root.cert)), listsBad.slice(0, -60)];
+  const der = derOf(crlWithBad);
+  const wrong = [root.cert, derOf(String(root.cert)), crlWithBad.slice(0, -60)];
   for (let length = 0; length < der.length; length += 7) wrong.push(der.subarray(0, length));
   for (const contents of wrong) {
     assert.match(
-      String(new RevocationList(written('cut.crl', contents)).serials),
+      String(new RevocationList(saveFile('cut.crl', contents)).serials),
       /not a complete/,
     );
   }
@@ -200,48 +203,50 @@ test('only client certificates for an allowed host are accepted, also with the s
 });
 
 test('a PEM file may contain both certificate and key, CRLF and byte order marks', async (t) => {
-  const parts = [below.key, below.cert, intermediate.cert].map((part) => `\ufeff${part}`);
-  const both = written('both.pem', parts.join('').replaceAll('\n', '\r\n'));
-  const ca = written('ca.pem', `\ufeff${root.cert}`.replaceAll('\n', '\r\n'));
+  const parts = [fromIntermediate.key, fromIntermediate.cert, intermediate.cert].map(
+    (part) => `\ufeff${part}`,
+  );
+  const both = saveFile('both.pem', parts.join('').replaceAll('\n', '\r\n'));
+  const ca = saveFile('ca.pem', `\ufeff${root.cert}`.replaceAll('\n', '\r\n'));
   const { call } = await clientPort(t, flagsOf('client', { certFile: both, keyFile: both }, ca));
   assert.ok(await call(good));
 });
 
-const member = (shown: Certificate, ...flags: readonly string[]): Certificates =>
-  readCertificates(filesOf('peer', [...flagsOf('peer', shown, root.certFile), ...flags]));
+const member = (presented: Certificate, ...flags: readonly string[]): Certificates =>
+  readCertificates(filesOf('peer', [...flagsOf('peer', presented, root.certFile), ...flags]));
 
 /** The result when one member requests another's introduction, or opens a link to it. */
-async function outcome(caller: Certificates, called: Certificates): Promise<string> {
+async function outcome(dialer: Certificates, listener: Certificates): Promise<string> {
   const addresses = await freeAddresses('a', 'b');
   const clock = stoppedClock;
   const b = await openTestNode('b', addresses, {
-    tls: called,
+    tls: listener,
     clock,
     introduction: async () => 'welcome',
   });
-  const a = await openTestNode('a', addresses, { tls: caller, clock });
+  const a = await openTestNode('a', addresses, { tls: dialer, clock });
   const address = parseAddress(addresses['b'] ?? '');
   const reply = await discoverMembers({
     address,
     cluster: 'test',
     from: 'a',
-    tls: caller,
+    tls: dialer,
     clock,
     timeoutMs: 1,
   });
-  const text = reply.kind === 'answer' ? reply.text : reply.reason;
-  const ofLink = (): string | undefined =>
+  const result = reply.kind === 'answer' ? reply.text : reply.reason;
+  const linkEvent = (): string | undefined =>
     a.events.find((line) => /^(\w*connected|refused by) b/.test(line));
-  await until('the link connects or fails', () => ofLink() !== undefined);
-  const link = ofLink() ?? '';
+  await until('the link connects or fails', () => linkEvent() !== undefined);
+  const link = linkEvent() ?? '';
   await Promise.all([a.links.close(), b.links.close()]);
-  assert.ok(link.endsWith(text === 'welcome' ? 'connected b' : text), link);
-  if (reply.kind === 'answer') return text;
-  return `${text} | ${linkProblem(reply, { name: 'b', url: 'https://b:1' }, true).remedy}`;
+  assert.ok(link.endsWith(result === 'welcome' ? 'connected b' : result), link);
+  if (reply.kind === 'answer') return result;
+  return `${result} | ${linkProblem(reply, { name: 'b', url: 'https://b:1' }, true).remedy}`;
 }
 
 for (const [flag, refusal] of [
-  [`--peer-crl-file=${written('peers.crl', listsBad)}`, /is revoked.*--peer-crl-file/],
+  [`--peer-crl-file=${saveFile('peers.crl', crlWithBad)}`, /is revoked.*--peer-crl-file/],
   ['--peer-cert-allowed-cn=other,good', /not allowed: "bad".*--peer-cert-allowed-cn/],
   ['--peer-cert-allowed-hostname=a.db.example', /no host that.*--peer-cert-allowed-hostname/],
   ['--peer-skip-client-san-verification=false', /not for the \w+ 127.0.0.1.*a certificate for/],
@@ -259,12 +264,12 @@ test('by default, members do not compare certificates with addresses', async () 
 });
 
 test('a member can use a separate certificate for outbound peer connections', async () => {
-  const caller = member(
+  const dialer = member(
     bad,
     `--peer-client-cert-file=${good.certFile}`,
     `--peer-client-key-file=${good.keyFile}`,
   );
-  assert.equal(await outcome(caller, member(good, '--peer-cert-allowed-cn=good')), 'welcome');
+  assert.equal(await outcome(dialer, member(good, '--peer-cert-allowed-cn=good')), 'welcome');
 });
 
 test('without a peer CA, a dialling member needs no certificate, and verifies the host with the system CAs', async () => {
@@ -274,7 +279,7 @@ test('without a peer CA, a dialling member needs no certificate, and verifies th
   const without = '--peer-trusted-ca-file=';
   assert.equal(await outcome(anonymous, member(good, without)), 'welcome');
   assert.match(await outcome(anonymous, member(bad, without)), /not for the host/);
-  assert.match(await outcome(anonymous, member(below, without)), /not trusted/);
+  assert.match(await outcome(anonymous, member(fromIntermediate, without)), /not trusted/);
   assert.match(await outcome(anonymous, member(good)), /has no certificate/);
 });
 
@@ -285,7 +290,7 @@ test('a member sends SNI for host names, but not for IP addresses', async (t) =>
     socket.destroy();
   });
   t.after(() => server.close());
-  const { port } = parseAddress(addressOf(await listening(server)));
+  const { port } = parseAddress(addressOf(await listenLocally(server)));
   for (const host of ['localhost', '127.0.0.1']) {
     const address = { host, port, isPlain: false };
     await discoverMembers({
@@ -321,13 +326,13 @@ test('a certificate matches a source address by forward or reverse DNS, without 
     nameOf: async (address: string) =>
       address === '192.0.2.2' ? 'b.pods.example' : Promise.reject(new Error('unknown')),
   };
-  const may = (address: string, ...hosts: string[]) =>
+  const mayConnect = (address: string, ...hosts: string[]) =>
     mayConnectFrom(certificateFor(...hosts), address, resolver);
-  assert.ok(await may('192.0.2.1', 'slow', 'a'));
-  assert.ok(await may('192.0.2.2', '*.example'));
+  assert.ok(await mayConnect('192.0.2.1', 'slow', 'a'));
+  assert.ok(await mayConnect('192.0.2.2', '*.example'));
   assert.ok(
     await mayConnectFrom(certificatesIn(String(root.cert))[0].names, '192.0.2.3', resolver),
   );
-  assert.ok(await may('fe80::1%eth0', 'near'));
-  assert.equal(await may('192.0.2.3', '192.0.2.1', 'a', '*.example'), false);
+  assert.ok(await mayConnect('fe80::1%eth0', 'near'));
+  assert.equal(await mayConnect('192.0.2.3', '192.0.2.1', 'a', '*.example'), false);
 });

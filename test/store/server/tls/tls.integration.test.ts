@@ -10,7 +10,7 @@ import { freePorts } from '../../../../src/lab/run/harness/free-ports.ts';
 import { readCertificates } from '../../../../src/store/server/tls/certificates.ts';
 import { generateSelfSigned } from '../../../../src/store/server/tls/self-signed.ts';
 import { repositoryFile, run } from '../../../support/process.ts';
-import { foreign, own } from '../../../transport/certificates.ts';
+import { trusted, untrusted } from '../../../transport/certificates.ts';
 import { TestCa } from '../../client/certificates.ts';
 import { Members } from '../members.ts';
 import { filesOf, flagsOf } from './settings.ts';
@@ -23,7 +23,7 @@ function health(
   return new Promise((resolve, reject) => {
     // The certificates for tests are self-signed, and name no host.
     const checkServerIdentity = (): undefined => undefined;
-    const tls = { ca: own.cert, ...certificate, checkServerIdentity, agent: false };
+    const tls = { ca: trusted.cert, ...certificate, checkServerIdentity, agent: false };
     const request = get({ host: '127.0.0.1', port, path: '/health', ...tls }, (response) => {
       response.resume();
       const { subject } = (response.socket as TLSSocket).getPeerCertificate();
@@ -42,16 +42,16 @@ test('peer and client connections use TLS, and members reload certificates witho
     string,
   ];
   // The only CA that members trust is not a root.
-  const authority = new TestCa(new TestCa());
-  const trust = { ca: authority.cert, allowPartialTrustChain: true };
+  const issuingCa = new TestCa(new TestCa());
+  const trust = { ca: issuingCa.cert, allowPartialTrustChain: true };
   const write = (name: string): ConnectionOptions => {
-    const issued = authority.issue(name);
+    const issued = issuingCa.issue(name);
     writeFileSync(key, issued.key);
     writeFileSync(cert, issued.cert);
     return { ...trust, cert: issued.cert, key: issued.key };
   };
   const first = write('first');
-  writeFileSync(ca, authority.cert);
+  writeFileSync(ca, issuingCa.cert);
   const members = await Members.start(3, [
     ...['--cert-file', cert, '--key-file', key, '--trusted-ca-file', ca, '--client-cert-auth'],
     ...['--peer-cert-file', cert, '--peer-key-file', key, '--peer-trusted-ca-file', ca],
@@ -76,7 +76,12 @@ test('a running member does not load certificate files that are empty, truncated
   t.after(() => rmSync(directory, { recursive: true }));
   const read = (contents: { readonly [file: string]: string }): unknown => {
     const file = (name: 'cert' | 'key' | 'ca'): string => join(directory, name);
-    const all = { cert: own.cert, key: own.key, ca: own.cert + foreign.cert, ...contents };
+    const all = {
+      cert: trusted.cert,
+      key: trusted.key,
+      ca: trusted.cert + untrusted.cert,
+      ...contents,
+    };
     for (const [name, text] of Object.entries(all)) writeFileSync(join(directory, name), text);
     return readCertificates(
       filesOf(
@@ -89,7 +94,10 @@ test('a running member does not load certificate files that are empty, truncated
   read({});
   // An empty CA file must be an error, or Node.js would fall back to trusting all of its built-in CAs.
   assert.throws(() => read({ ca: '' }), /cannot use .*ca: it has no certificate/);
-  assert.throws(() => read({ ca: (own.cert + foreign.cert).slice(0, -100) }), /cannot use .*ca/);
+  assert.throws(
+    () => read({ ca: (trusted.cert + untrusted.cert).slice(0, -100) }),
+    /cannot use .*ca/,
+  );
   assert.throws(() => read({ cert: '' }), /cannot use .*cert/);
   const { privateKey } = generateKeyPairSync('ed25519');
   const pkcs8 = { type: 'pkcs8', format: 'pem' } as const;
@@ -123,11 +131,11 @@ test('with auto-TLS, members generate certificates, and reuse them until they ex
     return readFileSync(file('cert.pem'), 'utf8');
   };
   assert.equal(await restart(), first);
-  const ended = generateSelfSigned({ hosts: ['127.0.0.1'], fromMs: 0, toMs: 1000 });
-  writeFileSync(file('cert.pem'), ended.cert);
-  writeFileSync(file('key.pem'), ended.key);
+  const expired = generateSelfSigned({ hosts: ['127.0.0.1'], fromMs: 0, toMs: 1000 });
+  writeFileSync(file('cert.pem'), expired.cert);
+  writeFileSync(file('key.pem'), expired.key);
   const second = await restart();
-  assert.notEqual(second, ended.cert);
+  assert.notEqual(second, expired.cert);
   assert.equal(await status(second), 200);
 });
 
@@ -135,14 +143,14 @@ test('a member with TLS can also serve local clients on a plaintext address', as
   const [secure = 0, open = 0] = await freePorts(2);
   const directory = mkdtempSync(join(tmpdir(), 'raftwright-tls-'));
   const [cert, key] = [join(directory, 'cert'), join(directory, 'key')];
-  writeFileSync(cert, own.cert);
-  writeFileSync(key, own.key);
+  writeFileSync(cert, trusted.cert);
+  writeFileSync(key, trusted.key);
   await Members.start(1, [
     ...['--listen-client-urls', `https://127.0.0.1:${secure},http://127.0.0.1:${open}`],
     ...['--cert-file', cert, '--key-file', key, '--peer-cert-file', cert, '--peer-key-file', key],
     ...['--peer-trusted-ca-file', cert],
   ]);
   rmSync(directory, { recursive: true });
-  assert.equal((await health(secure, own)).status, 200);
+  assert.equal((await health(secure, trusted)).status, 200);
   assert.equal((await fetch(`http://127.0.0.1:${open}/health`)).status, 200);
 });

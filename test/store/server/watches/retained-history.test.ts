@@ -8,15 +8,15 @@ test('each compaction keeps the history for lagging watches for the full period,
   const clock = new VirtualClock();
   const keyspace = keyspaceInMemory();
   const halfMs = keyspace.thresholds.keptHistoryMs / 2;
-  const kept = new RetainedHistory(clock, keyspace.thresholds);
+  const history = new RetainedHistory(clock, keyspace.thresholds);
   keyspace.restore(9, 2);
   for (const revision of [5, 9]) {
-    kept.retain(keyspace);
+    history.retain(keyspace);
     keyspace.compact(revision);
-    assert.equal(kept.firstRevision, 2);
+    assert.equal(history.firstRevision, 2);
     await clock.advance(halfMs);
   }
-  assert.equal(kept.firstRevision, 5);
+  assert.equal(history.firstRevision, 5);
   await clock.advance(halfMs);
-  assert.equal(kept.firstRevision, Number.POSITIVE_INFINITY);
+  assert.equal(history.firstRevision, Number.POSITIVE_INFINITY);
 });

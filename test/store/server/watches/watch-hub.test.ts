@@ -53,7 +53,7 @@ async function run(seed: number): Promise<void> {
   const log: Uint8Array[] = [];
   const leader = new Member();
   /** The reference state machine. It never compacts, so it has the whole history. */
-  const witness = new StoreMachine(keyspaceInMemory);
+  const reference = new StoreMachine(keyspaceInMemory);
   const members = [leader, new Member(), new Member()];
   const ranges = [
     ['a1', 'a1\0'],
@@ -69,13 +69,13 @@ async function run(seed: number): Promise<void> {
     if (hub === null || watch === null || client.missedUntil > 0) return;
     const { revision } = hub;
     if (!hub.isCurrent(watch)) return;
-    const known = eventsFor(client, witness).filter(({ kv }) => kv.modRevision <= revision);
-    assert.equal(client.seen.length, known.length, `seed ${seed}: events up to ${revision}`);
+    const expected = eventsFor(client, reference).filter(({ kv }) => kv.modRevision <= revision);
+    assert.equal(client.seen.length, expected.length, `seed ${seed}: events up to ${revision}`);
   };
   for (let step = 0; step < 300; step++) {
     const command = randomCommand(random, leader.machine.keyspace.revision);
     log.push(command);
-    if (command[0] !== commandKinds.compact) witness.apply(command);
+    if (command[0] !== commandKinds.compact) reference.apply(command);
     leader.apply(log, 1);
     const member = anyMember();
     if (nextInteger(random, 0, 3) === 0) member.apply(log, nextInteger(random, 0, 40));
@@ -102,15 +102,15 @@ async function run(seed: number): Promise<void> {
   }
   for (let turns = 0; turns < 20; turns++) await turn();
   for (const client of clients) {
-    const wanted = eventsFor(client, witness);
+    const expectedEvents = eventsFor(client, reference);
     const isGapless = client.missedUntil === 0;
     const seen = client.seen.map(({ isDeletion, kv }) => ({ isDeletion, kv }));
-    const known = wanted.map(({ isDeletion, kv }) => ({ isDeletion, kv }));
-    if (isGapless) assert.deepEqual(seen, known, `seed ${seed}`);
+    const expected = expectedEvents.map(({ isDeletion, kv }) => ({ isDeletion, kv }));
+    if (isGapless) assert.deepEqual(seen, expected, `seed ${seed}`);
     else {
       const last = (events: typeof seen) =>
         events.filter(({ kv }) => kv.modRevision >= client.missedUntil);
-      assert.deepEqual(last(seen), last(known), `seed ${seed}, from ${client.missedUntil}`);
+      assert.deepEqual(last(seen), last(expected), `seed ${seed}, from ${client.missedUntil}`);
     }
   }
 }
@@ -374,11 +374,11 @@ test('a previous value that cannot be read synchronously neither crashes the pro
 
 test("delivering one key's events to thousands of watches is batched, and does not delay watches on other keys", async (t) => {
   const { machine, hub } = new Member();
-  const crowd = Array.from({ length: 2000 }, () => new WatchingClient('s', 't'));
+  const watchers = Array.from({ length: 2000 }, () => new WatchingClient('s', 't'));
   const other = new WatchingClient('o', 'p');
-  for (const client of [...crowd, other]) client.moveTo(hub);
+  for (const client of [...watchers, other]) client.moveTo(hub);
   while (hub.behindCount > 0) await turn();
-  const deliver = t.mock.method(crowd[0]?.watch as Watch, 'deliver').mock;
+  const deliver = t.mock.method(watchers[0]?.watch as Watch, 'deliver').mock;
   // Mock the clock so that sending an event takes 10 µs.
   t.mock.method(realLoop, 'now', () => hub.sentEvents / 100);
   for (const key of [...'s'.repeat(20), 'o'])
@@ -390,6 +390,6 @@ test("delivering one key's events to thousands of watches is batched, and does n
     await turn();
     assert.ok(hub.sentEvents - sentEvents <= 2000, `${hub.sentEvents - sentEvents} in one turn`);
   }
-  assert.deepEqual(new Set(crowd.map(({ seen }) => seen.length)), new Set([20]));
+  assert.deepEqual(new Set(watchers.map(({ seen }) => seen.length)), new Set([20]));
   assert.equal(deliver.callCount(), 1);
 });

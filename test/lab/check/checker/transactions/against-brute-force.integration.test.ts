@@ -17,11 +17,11 @@ import type {
 import { isDeep } from '../../../../support/tiers.ts';
 import { seeded } from '../random.ts';
 import { hasStrictOrder } from './brute-force.ts';
-import { type SimulationOptions, simulated } from './histories.ts';
+import { type SimulationOptions, simulateHistory } from './histories.ts';
 
 const seeds = Number(process.env['CHECKER_SEEDS'] ?? (isDeep ? 10_000 : 600));
 
-function smallChance(random: () => number): SimulationOptions {
+function smallHistoryOptions(random: () => number): SimulationOptions {
   return {
     random,
     transactions: 2 + Math.floor(random() * 5),
@@ -69,10 +69,10 @@ function withOtherValues(
 }
 
 test('checkListAppend rejects a history exactly when brute force finds no valid order', () => {
-  let without = 0;
+  let invalidCount = 0;
   for (let seed = 0; seed < seeds; seed++) {
     const random = seeded(seed);
-    const history = withOtherReads(random, simulated('list', smallChance(random)));
+    const history = withOtherReads(random, simulateHistory('list', smallHistoryOptions(random)));
     const result = checkListAppend(history);
     const isOrdered = hasStrictOrder('list', history);
     assert.equal(
@@ -82,17 +82,23 @@ test('checkListAppend rejects a history exactly when brute force finds no valid 
 ${describeTransactions(result)}
 ${JSON.stringify(history, null, 1)}`,
     );
-    if (!isOrdered) without++;
+    if (!isOrdered) invalidCount++;
   }
-  assert.ok(without > seeds / 10 && without < (seeds * 9) / 10, `${without} are invalid`);
+  assert.ok(
+    invalidCount > seeds / 10 && invalidCount < (seeds * 9) / 10,
+    `${invalidCount} are invalid`,
+  );
 });
 
 test('checkRwRegister has no false positives, and finds most violations that brute force finds', () => {
-  let without = 0;
+  let invalidCount = 0;
   let missed = 0;
   for (let seed = 0; seed < seeds; seed++) {
     const random = seeded(seed);
-    const history = withOtherValues(random, simulated('register', smallChance(random)));
+    const history = withOtherValues(
+      random,
+      simulateHistory('register', smallHistoryOptions(random)),
+    );
     const result = checkRwRegister(history);
     const isOrdered = hasStrictOrder('register', history);
     if (isOrdered) {
@@ -103,10 +109,13 @@ test('checkRwRegister has no false positives, and finds most violations that bru
 ${describeTransactions(result)}`,
       );
     } else {
-      without++;
+      invalidCount++;
       if (result.verdict === 'valid') missed++;
     }
   }
-  assert.ok(without > seeds / 10 && without < (seeds * 9) / 10, `${without} are invalid`);
-  assert.ok(missed <= without / 100, `missed ${missed} of ${without} invalid histories`);
+  assert.ok(
+    invalidCount > seeds / 10 && invalidCount < (seeds * 9) / 10,
+    `${invalidCount} are invalid`,
+  );
+  assert.ok(missed <= invalidCount / 100, `missed ${missed} of ${invalidCount} invalid histories`);
 });

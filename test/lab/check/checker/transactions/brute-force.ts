@@ -43,12 +43,12 @@ function execute(
 ): State | undefined {
   const state = new Map(before);
   for (const { kind: verb, key, value } of operations) {
-    const held = state.get(key) ?? [];
+    const list = state.get(key) ?? [];
     if (verb === 'write') {
-      state.set(key, [...held, value]);
+      state.set(key, [...list, value]);
     } else if (outcome === 'ok') {
-      const sees = kind === 'list' ? held : (held.at(-1) ?? null);
-      if (JSON.stringify(sees) !== JSON.stringify(value)) return undefined;
+      const visible = kind === 'list' ? list : (list.at(-1) ?? null);
+      if (JSON.stringify(visible) !== JSON.stringify(value)) return undefined;
     }
   }
   return state;

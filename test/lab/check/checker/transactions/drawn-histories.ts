@@ -11,14 +11,14 @@ import { transaction } from './histories.ts';
 import type { Kind } from './version-orders.ts';
 
 type Read = readonly string[] | string | null;
-type Asked = readonly MicroOperation<Read>[];
+type Steps = readonly MicroOperation<Read>[];
 
 const keyNames = ['x', 'y', 'z'];
 
 /** The maximum number of writes to one key. Small, because all their orders are tried. */
 const maxWrites = 3;
 
-export function drawnHistory(kind: Kind, random: () => number): readonly Transaction<never>[] {
+export function randomHistory(kind: Kind, random: () => number): readonly Transaction<never>[] {
   const below = (n: number): number => Math.floor(random() * n);
   const keys = keyNames.slice(0, 1 + below(3));
   const counts = new Map<string, number>();
@@ -29,12 +29,12 @@ export function drawnHistory(kind: Kind, random: () => number): readonly Transac
     counts.set(key, count + 1);
     return { kind: 'write', key, value: String(count + 1) };
   };
-  const asked = Array.from({ length: 2 + below(4) }, () =>
+  const requested = Array.from({ length: 2 + below(4) }, () =>
     Array.from({ length: 1 + below(4) }, step),
   );
-  const times = drawnTimes(asked.length, random);
-  const orders = new Map(keys.map((key) => [key, drawnOrder(asked, key, random)]));
-  return asked.map((steps, at) => {
+  const times = randomIntervals(requested.length, random);
+  const orders = new Map(keys.map((key) => [key, randomVersionOrder(requested, key, random)]));
+  return requested.map((steps, at) => {
     const { process = 0, begin = 0, end = 0 } = times[at] ?? {};
     const outcome = random() < 0.07 ? 'info' : 'ok';
     const done = outcome === 'ok' ? withReads(kind, steps, at, orders, random) : steps;
@@ -47,8 +47,12 @@ interface Writes {
   readonly values: readonly string[];
 }
 
-function drawnOrder(asked: readonly Asked[], key: string, random: () => number): readonly Writes[] {
-  const writes = asked.map((steps, writer) => ({
+function randomVersionOrder(
+  requested: readonly Steps[],
+  key: string,
+  random: () => number,
+): readonly Writes[] {
+  const writes = requested.map((steps, writer) => ({
     writer,
     values: steps.flatMap((it) => (it.kind === 'write' && it.key === key ? [it.value] : [])),
   }));
@@ -62,25 +66,25 @@ function drawnOrder(asked: readonly Asked[], key: string, random: () => number):
 /** Fills in random read results. A transaction usually sees a single version of each key, plus its own writes. */
 function withReads(
   kind: Kind,
-  steps: Asked,
+  steps: Steps,
   reader: number,
   orders: ReadonlyMap<string, readonly Writes[]>,
   random: () => number,
-): Asked {
+): Steps {
   const seen = new Map<string, readonly string[]>();
-  const own = new Map<string, readonly string[]>();
+  const ownWrites = new Map<string, readonly string[]>();
   return steps.map((step) => {
     const { key } = step;
-    const written = own.get(key) ?? [];
+    const written = ownWrites.get(key) ?? [];
     if (step.kind === 'write') {
-      own.set(key, [...written, step.value]);
+      ownWrites.set(key, [...written, step.value]);
       return step;
     }
     const order = orders.get(key) ?? [];
-    const isBefore = order.findIndex(({ writer }) => writer === reader);
+    const ownPosition = order.findIndex(({ writer }) => writer === reader);
     const others =
-      kind === 'list' && isBefore >= 0
-        ? order.slice(0, isBefore)
+      kind === 'list' && ownPosition >= 0
+        ? order.slice(0, ownPosition)
         : order.filter(({ writer }) => writer !== reader);
     let version = seen.get(key);
     if (version === undefined || random() < 0.15) {
@@ -94,18 +98,18 @@ function withReads(
   });
 }
 
-interface Times {
+interface Interval {
   readonly process: number;
   readonly begin: number;
   end: number;
 }
 
 /** Generates intervals for sequential clients, with varying overlap. */
-function drawnTimes(count: number, random: () => number): readonly Times[] {
+function randomIntervals(count: number, random: () => number): readonly Interval[] {
   const overlap = random();
   const free = [0, 1, 2, 3, 4];
-  const running: Times[] = [];
-  const times: Times[] = [];
+  const running: Interval[] = [];
+  const times: Interval[] = [];
   for (let rank = 0; rank < 2 * count; rank++) {
     const mayBegin = times.length < count && free.length > 0;
     if (running.length === 0 || (mayBegin && random() < overlap)) {

@@ -16,7 +16,7 @@ import type {
 } from '../../../../../src/lab/check/checker/transactions/models.ts';
 import { isDeep } from '../../../../support/tiers.ts';
 import { seeded } from '../random.ts';
-import { drawnHistory } from './drawn-histories.ts';
+import { randomHistory } from './drawn-histories.ts';
 import { hasOrderOfVersions, type Order, type Rule } from './version-orders.ts';
 
 const seeds = Number(process.env['CHECKER_SEEDS'] ?? (isDeep ? 1000 : 400));
@@ -39,7 +39,7 @@ const models: { readonly [model in ModelName]?: readonly [Rule, Order] } = {
 };
 
 /** Anomalies of single reads, which do not depend on the order and are tested elsewhere. */
-const ofReads: readonly AnomalyName[] = [
+const readAnomalies: readonly AnomalyName[] = [
   'garbage-read',
   'incompatible-order',
   'internal',
@@ -51,20 +51,23 @@ for (const kind of ['list', 'register'] as const) {
   for (const [name, [rule, order]] of Object.entries(models)) {
     const model = name as ModelName;
     test(`the ${kind} checker agrees with brute force over version orders under ${model}`, () => {
-      let without = 0;
+      let invalidCount = 0;
       let missed = 0;
       for (let seed = 0; seed < seeds; seed++) {
-        const history = drawnHistory(kind, seeded(seed));
+        const history = randomHistory(kind, seeded(seed));
         const result = (kind === 'list' ? checkListAppend : checkRwRegister)(history, [model]);
-        if (ofReads.some((it) => it in result.counts)) continue;
+        if (readAnomalies.some((it) => it in result.counts)) continue;
         const isOrdered = hasOrderOfVersions(kind, history, rule, order);
-        const told = `seed ${seed}\n${describeTransactions(result)}`;
-        if (isOrdered) assert.equal(result.verdict, 'valid', told);
-        else without++;
+        const description = `seed ${seed}\n${describeTransactions(result)}`;
+        if (isOrdered) assert.equal(result.verdict, 'valid', description);
+        else invalidCount++;
         if (!isOrdered && result.verdict === 'valid') missed++;
       }
-      assert.ok(without > 0);
-      assert.ok(missed <= without / 200, `missed ${missed} of ${without} invalid histories`);
+      assert.ok(invalidCount > 0);
+      assert.ok(
+        missed <= invalidCount / 200,
+        `missed ${missed} of ${invalidCount} invalid histories`,
+      );
     });
   }
 }

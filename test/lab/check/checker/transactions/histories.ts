@@ -84,10 +84,10 @@ export interface SimulationOptions {
   readonly fail: number;
 }
 
-interface Running {
+interface OpenTransaction {
   readonly process: number;
   readonly begin: number;
-  readonly asked: readonly MicroOperation<Read>[];
+  readonly requested: readonly MicroOperation<Read>[];
   done: readonly MicroOperation<Read>[] | 'failed' | undefined;
 }
 
@@ -95,28 +95,31 @@ interface Running {
  * Generates a strictly serializable history, by simulating a store that executes each transaction atomically at some
  * point between its invocation and its completion.
  */
-export function simulated(kind: 'list', chance: SimulationOptions): ListTransaction[];
-export function simulated(kind: 'register', chance: SimulationOptions): RegisterTransaction[];
-export function simulated(
+export function simulateHistory(kind: 'list', options: SimulationOptions): ListTransaction[];
+export function simulateHistory(
+  kind: 'register',
+  options: SimulationOptions,
+): RegisterTransaction[];
+export function simulateHistory(
   kind: 'list' | 'register',
-  chance: SimulationOptions,
+  options: SimulationOptions,
 ): Transaction<never>[] {
-  const { random, processes, info, fail } = chance;
+  const { random, processes, info, fail } = options;
   const below = (n: number): number => Math.floor(random() * n);
   const store = new Map<string, Read>();
-  const ask = transactionGenerator(chance, below);
-  const running: Running[] = [];
+  const nextTransaction = transactionGenerator(options, below);
+  const running: OpenTransaction[] = [];
   const free = Array.from({ length: processes }, (_, it) => it);
   const ended: (Transaction<Read> & { readonly begin: number })[] = [];
   let rank = 0;
   let begun = 0;
   let nextProcess = processes;
 
-  const execute = (it: Running): void => {
+  const execute = (it: OpenTransaction): void => {
     it.done =
       random() < fail
         ? 'failed'
-        : it.asked.map((step) => {
+        : it.requested.map((step) => {
             const { kind: verb, key, value } = step;
             const before = store.get(key) ?? (kind === 'list' ? [] : null);
             if (verb === 'read') return { ...step, value: before };
@@ -124,20 +127,20 @@ export function simulated(
             return step;
           });
   };
-  const end = (it: Running): void => {
+  const end = (it: OpenTransaction): void => {
     running.splice(running.indexOf(it), 1);
     const isInfo = it.done === undefined || random() < info;
     const outcome = isInfo ? 'info' : it.done === 'failed' ? 'fail' : 'ok';
-    const operations = outcome === 'ok' && Array.isArray(it.done) ? it.done : it.asked;
+    const operations = outcome === 'ok' && Array.isArray(it.done) ? it.done : it.requested;
     const { process, begin } = it;
     ended.push({ ...transaction(process, outcome, begin, rank++, operations), begin });
     free.push(isInfo ? nextProcess++ : process);
   };
-  while (begun < chance.transactions || running.length > 0) {
+  while (begun < options.transactions || running.length > 0) {
     const it = running[below(running.length)];
-    if (begun < chance.transactions && free.length > 0 && (it === undefined || random() < 0.4)) {
+    if (begun < options.transactions && free.length > 0 && (it === undefined || random() < 0.4)) {
       const process = free.splice(below(free.length), 1)[0] ?? 0;
-      running.push({ process, begin: rank++, asked: ask(), done: undefined });
+      running.push({ process, begin: rank++, requested: nextTransaction(), done: undefined });
       begun++;
     } else if (it !== undefined && it.done === undefined && random() < 0.98) execute(it);
     else if (it !== undefined && (it.done !== undefined || random() < info)) end(it);
@@ -154,12 +157,12 @@ function transactionGenerator(
   let nextKey = keys;
   return () =>
     Array.from({ length: 1 + below(maxLength) }, () => {
-      const place = below(pool.length);
-      const it = pool[place] ?? { key: 0, writes: 0 };
+      const slot = below(pool.length);
+      const it = pool[slot] ?? { key: 0, writes: 0 };
       const key = String(it.key);
       if (random() < 0.5) return { kind: 'read', key, value: undefined };
       it.writes++;
-      if (it.writes >= writesPerKey) pool[place] = { key: nextKey++, writes: 0 };
+      if (it.writes >= writesPerKey) pool[slot] = { key: nextKey++, writes: 0 };
       return { kind: 'write', key, value: String(it.writes) };
     });
 }

@@ -17,7 +17,7 @@ import {
 const cycles = ['G0', 'G1c', 'G-single', 'G-nonadjacent', 'G2-item'] as const;
 
 /** Returns the first `count` cycle classes, with each of the given suffixes. */
-function first(count: number, ...orders: readonly ('' | '-process' | '-realtime')[]) {
+function firstCycles(count: number, ...orders: readonly ('' | '-process' | '-realtime')[]) {
   return orders.flatMap((order) =>
     cycles.slice(0, count).map((it): AnomalyName => `${it}${order}`),
   );
@@ -35,35 +35,35 @@ const committed: readonly AnomalyName[] = [
 const isolated: readonly AnomalyName[] = [...committed, 'internal', 'lost-update'];
 
 const elle: { readonly [model in ModelName]: readonly AnomalyName[] } = {
-  'read-uncommitted': [...uncommitted, ...first(1, '')],
-  'read-committed': [...committed, ...first(2, '')],
-  'monotonic-view': [...committed, ...first(2, '')],
-  'monotonic-snapshot-read': [...committed, ...first(2, '')],
-  'monotonic-atomic-view': [...committed, ...first(2, '')],
-  'read-atomic': [...committed, 'internal', ...first(2, '')],
-  'causal-cerone': [...committed, 'internal', ...first(2, '')],
-  prefix: [...committed, 'internal', ...first(2, '')],
-  'update-atomic': [...isolated, ...first(2, '')],
-  'parallel-snapshot-isolation': [...isolated, ...first(2, '')],
-  'cursor-stability': [...committed, 'lost-update', ...first(2, '')],
-  'consistent-view': [...committed, 'lost-update', ...first(3, '')],
-  'forward-consistent-view': [...committed, 'lost-update', ...first(3, '')],
-  'update-serializable': [...committed, 'lost-update', ...first(3, '')],
-  'repeatable-read': [...committed, 'lost-update', ...first(5, '')],
-  'snapshot-isolation': [...isolated, ...first(4, '')],
-  serializable: [...isolated, ...first(5, '')],
-  'strong-session-read-uncommitted': [...uncommitted, ...first(1, '', '-process')],
-  'strong-session-read-committed': [...committed, ...first(2, '', '-process')],
-  'strong-session-snapshot-isolation': [...isolated, ...first(4, '', '-process')],
-  'strong-session-serializable': [...isolated, ...first(5, '', '-process')],
-  'strong-read-uncommitted': [...uncommitted, ...first(1, '', '-process', '-realtime')],
-  'strong-read-committed': [...committed, ...first(2, '', '-process', '-realtime')],
-  'strong-snapshot-isolation': [...isolated, ...first(4, '', '-process', '-realtime')],
-  'strict-serializable': [...isolated, ...first(5, '', '-process', '-realtime')],
+  'read-uncommitted': [...uncommitted, ...firstCycles(1, '')],
+  'read-committed': [...committed, ...firstCycles(2, '')],
+  'monotonic-view': [...committed, ...firstCycles(2, '')],
+  'monotonic-snapshot-read': [...committed, ...firstCycles(2, '')],
+  'monotonic-atomic-view': [...committed, ...firstCycles(2, '')],
+  'read-atomic': [...committed, 'internal', ...firstCycles(2, '')],
+  'causal-cerone': [...committed, 'internal', ...firstCycles(2, '')],
+  prefix: [...committed, 'internal', ...firstCycles(2, '')],
+  'update-atomic': [...isolated, ...firstCycles(2, '')],
+  'parallel-snapshot-isolation': [...isolated, ...firstCycles(2, '')],
+  'cursor-stability': [...committed, 'lost-update', ...firstCycles(2, '')],
+  'consistent-view': [...committed, 'lost-update', ...firstCycles(3, '')],
+  'forward-consistent-view': [...committed, 'lost-update', ...firstCycles(3, '')],
+  'update-serializable': [...committed, 'lost-update', ...firstCycles(3, '')],
+  'repeatable-read': [...committed, 'lost-update', ...firstCycles(5, '')],
+  'snapshot-isolation': [...isolated, ...firstCycles(4, '')],
+  serializable: [...isolated, ...firstCycles(5, '')],
+  'strong-session-read-uncommitted': [...uncommitted, ...firstCycles(1, '', '-process')],
+  'strong-session-read-committed': [...committed, ...firstCycles(2, '', '-process')],
+  'strong-session-snapshot-isolation': [...isolated, ...firstCycles(4, '', '-process')],
+  'strong-session-serializable': [...isolated, ...firstCycles(5, '', '-process')],
+  'strong-read-uncommitted': [...uncommitted, ...firstCycles(1, '', '-process', '-realtime')],
+  'strong-read-committed': [...committed, ...firstCycles(2, '', '-process', '-realtime')],
+  'strong-snapshot-isolation': [...isolated, ...firstCycles(4, '', '-process', '-realtime')],
+  'strict-serializable': [...isolated, ...firstCycles(5, '', '-process', '-realtime')],
 };
 
 /** Anomalies that Elle lacks, or detects in another way. */
-const ours: readonly AnomalyName[] = [
+const notInElle: readonly AnomalyName[] = [
   'garbage-read',
   'cyclic-versions-serial',
   'cyclic-versions-realtime',
@@ -72,7 +72,7 @@ const ours: readonly AnomalyName[] = [
 for (const model of modelNames) {
   test(`${model} forbids the same anomalies as in Elle`, () => {
     const ruledOut = ruledOutBy(model);
-    const shared = anomalyNames.filter((it) => ruledOut.has(it) && !ours.includes(it));
+    const shared = anomalyNames.filter((it) => ruledOut.has(it) && !notInElle.includes(it));
     assert.deepEqual(shared.toSorted(), elle[model].toSorted());
   });
 }

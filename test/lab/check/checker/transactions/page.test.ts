@@ -51,9 +51,9 @@ test('transactions.md lists the anomalies that each consistency model forbids', 
   }
   const documented = (name: string): readonly string[] => {
     const [ruledOut = '', includes = ''] = rows.get(name) ?? [];
-    const own = ruledOut.split(',').map((it) => it.trim());
+    const direct = ruledOut.split(',').map((it) => it.trim());
     const others = Array.from(includes.matchAll(/`([^`]+)`/g), ([, it = '']) => it);
-    return [...own.filter((it) => it !== ''), ...others.flatMap(documented)];
+    return [...direct.filter((it) => it !== ''), ...others.flatMap(documented)];
   };
   for (const name of modelNames) {
     assert.deepEqual(

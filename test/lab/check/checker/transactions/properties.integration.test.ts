@@ -10,14 +10,14 @@ import { describeTransactions } from '../../../../../src/lab/check/checker/trans
 import type { Transaction } from '../../../../../src/lab/check/checker/transactions/transaction.ts';
 import { deepTest, isDeep } from '../../../../support/tiers.ts';
 import { seeded } from '../random.ts';
-import { type SimulationOptions, simulated } from './histories.ts';
+import { type SimulationOptions, simulateHistory } from './histories.ts';
 
 const seeds = Number(process.env['CHECKER_SEEDS'] ?? (isDeep ? 400 : 30));
 
-function chanceOf(random: () => number, most: number): SimulationOptions {
+function randomOptions(random: () => number, maxTransactions: number): SimulationOptions {
   return {
     random,
-    transactions: 1 + Math.floor(random() * most),
+    transactions: 1 + Math.floor(random() * maxTransactions),
     processes: 1 + Math.floor(random() * 12),
     keys: 1 + Math.floor(random() * 8),
     maxLength: 1 + Math.floor(random() * 6),
@@ -29,10 +29,10 @@ function chanceOf(random: () => number, most: number): SimulationOptions {
 
 test('histories of a strictly serializable store are valid under every model', () => {
   for (let seed = 0; seed < seeds; seed++) {
-    const lists = checkListAppend(simulated('list', chanceOf(seeded(seed), 400)));
+    const lists = checkListAppend(simulateHistory('list', randomOptions(seeded(seed), 400)));
     assert.deepEqual(lists.found, [], `seed ${seed}\n${describeTransactions(lists)}`);
     assert.equal(lists.verdict, 'valid');
-    const registers = simulated('register', chanceOf(seeded(seed), 400));
+    const registers = simulateHistory('register', randomOptions(seeded(seed), 400));
     for (const models of [
       ['strict-serializable'],
       ['serializable'],
@@ -52,12 +52,12 @@ type Mutation<R> = (
 ) => readonly Transaction<R>[] | undefined;
 
 /** Replaces one eligible read of a successful transaction. */
-function changedRead<R>(
+function mutateRead<R>(
   history: readonly Transaction<R>[],
   random: () => number,
   change: (value: R, key: string, transaction: Transaction<R>) => R | undefined,
 ): readonly Transaction<R>[] | undefined {
-  const places = history.flatMap((it, at) =>
+  const candidates = history.flatMap((it, at) =>
     it.operations.flatMap((step, stepAt) => {
       if (it.outcome !== 'ok' || step.kind !== 'read' || step.value === undefined) return [];
       // Skip reads after the transaction's own write, which would be `internal` anomalies.
@@ -66,13 +66,13 @@ function changedRead<R>(
       return value === undefined ? [] : [{ at, stepAt, value }];
     }),
   );
-  const place = places[Math.floor(random() * places.length)];
-  if (place === undefined) return undefined;
+  const candidate = candidates[Math.floor(random() * candidates.length)];
+  if (candidate === undefined) return undefined;
   return history.map((it, at) => ({
     ...it,
     operations: it.operations.map((step, stepAt) =>
-      at === place.at && stepAt === place.stepAt && step.kind === 'read'
-        ? { ...step, value: place.value }
+      at === candidate.at && stepAt === candidate.stepAt && step.kind === 'read'
+        ? { ...step, value: candidate.value }
         : step,
     ),
   }));
@@ -93,23 +93,23 @@ function hadEnded(
 
 const listMutations: { readonly [what: string]: Mutation<readonly string[]> } = {
   'a read misses the last element, although its append had completed': (history, random) =>
-    changedRead(history, random, (value, key, it) =>
+    mutateRead(history, random, (value, key, it) =>
       value.length > 0 && hadEnded(history, key, value.at(-1) ?? '', it)
         ? value.slice(0, -1)
         : undefined,
     ),
   'a read is empty after a completed append': (history, random) =>
-    changedRead(history, random, (value, key, it) =>
+    mutateRead(history, random, (value, key, it) =>
       value.some((element) => hadEnded(history, key, element, it)) ? [] : undefined,
     ),
   'a read misses a middle element, although its append had completed': (history, random) =>
-    changedRead(history, random, (value, key, it) => {
-      const place = Math.floor(random() * (value.length - 1));
-      const isSure = value.length > 1 && hadEnded(history, key, value[place] ?? '', it);
-      return isSure ? value.toSpliced(place, 1) : undefined;
+    mutateRead(history, random, (value, key, it) => {
+      const position = Math.floor(random() * (value.length - 1));
+      const isSure = value.length > 1 && hadEnded(history, key, value[position] ?? '', it);
+      return isSure ? value.toSpliced(position, 1) : undefined;
     }),
   'a read returns two elements in swapped order': (history, random) =>
-    changedRead(history, random, (value, key, it) => {
+    mutateRead(history, random, (value, key, it) => {
       const [a, b] = value.slice(-2);
       // Two concurrent appends may have either order, unless another read saw the opposite one.
       if (a === undefined || b === undefined || !hadEnded(history, key, b, it)) return undefined;
@@ -122,11 +122,11 @@ const listMutations: { readonly [what: string]: Mutation<readonly string[]> } = 
       return isSeen ? [...value.slice(0, -2), b, a] : undefined;
     }),
   'a read returns an element twice': (history, random) =>
-    changedRead(history, random, (value) =>
+    mutateRead(history, random, (value) =>
       value.length > 0 ? [...value, value[0] ?? ''] : undefined,
     ),
   'a read returns an element that was never appended': (history, random) =>
-    changedRead(history, random, (value) => [...value, 'made up']),
+    mutateRead(history, random, (value) => [...value, 'made up']),
   'an observed transaction is marked as failed': (history, random) => {
     const seen = history.filter(
       (it) =>
@@ -153,15 +153,20 @@ const listMutations: { readonly [what: string]: Mutation<readonly string[]> } = 
   },
 };
 
-testMutations('lists', listMutations, (chance) => simulated('list', chance), checkListAppend);
+testMutations(
+  'lists',
+  listMutations,
+  (options) => simulateHistory('list', options),
+  checkListAppend,
+);
 
 const registerMutations: { readonly [what: string]: Mutation<string | null> } = {
   'a read is empty after a completed write': (history, random) =>
-    changedRead(history, random, (value, key, it) =>
+    mutateRead(history, random, (value, key, it) =>
       value !== null && hadEnded(history, key, value, it) ? null : undefined,
     ),
   'a read returns a value that a completed transaction had overwritten': (history, random) =>
-    changedRead(history, random, (value, key, it) => {
+    mutateRead(history, random, (value, key, it) => {
       if (value === null || !hadEnded(history, key, value, it)) return undefined;
       const writer = history.find(({ operations }) =>
         operations.some(
@@ -175,13 +180,13 @@ const registerMutations: { readonly [what: string]: Mutation<string | null> } = 
       return before?.kind === 'read' && before === first ? before.value : undefined;
     }),
   'a read returns a value that was never written': (history, random) =>
-    changedRead(history, random, () => 'made up'),
+    mutateRead(history, random, () => 'made up'),
 };
 
 testMutations(
   'registers',
   registerMutations,
-  (chance) => simulated('register', chance),
+  (options) => simulateHistory('register', options),
   checkRwRegister,
 );
 
@@ -189,20 +194,20 @@ testMutations(
 function testMutations<Read>(
   kind: string,
   mutations: { readonly [what: string]: Mutation<Read> },
-  simulate: (chance: SimulationOptions) => readonly Transaction<Read>[],
+  simulate: (options: SimulationOptions) => readonly Transaction<Read>[],
   check: (history: readonly Transaction<Read>[]) => { readonly verdict: string },
 ): void {
   for (const [what, mutate] of Object.entries(mutations)) {
     test(`the checker for ${kind} detects that ${what}`, () => {
-      let made = 0;
+      let mutatedCount = 0;
       for (let seed = 0; seed < seeds; seed++) {
         const random = seeded(seed);
-        const changed = mutate(simulate(chanceOf(random, 100)), random);
+        const changed = mutate(simulate(randomOptions(random, 100)), random);
         if (changed === undefined) continue;
-        made++;
+        mutatedCount++;
         assert.equal(check(changed).verdict, 'invalid', `seed ${seed}`);
       }
-      assert.ok(made > seeds / 4, `${made} of ${seeds}`);
+      assert.ok(mutatedCount > seeds / 4, `${mutatedCount} of ${seeds}`);
     });
   }
 }
@@ -210,9 +215,14 @@ function testMutations<Read>(
 deepTest(
   'the transaction checker decides valid and invalid histories of 50,000 transactions',
   () => {
-    const chance = { ...chanceOf(seeded(1), 1), transactions: 50_000, processes: 20, keys: 10 };
-    const history = simulated('list', {
-      ...chance,
+    const options = {
+      ...randomOptions(seeded(1), 1),
+      transactions: 50_000,
+      processes: 20,
+      keys: 10,
+    };
+    const history = simulateHistory('list', {
+      ...options,
       maxLength: 4,
       writesPerKey: 16,
       random: seeded(2),

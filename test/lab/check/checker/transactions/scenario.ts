@@ -7,16 +7,16 @@ import { describeTransactions } from '../../../../../src/lab/check/checker/trans
 import type { ModelName } from '../../../../../src/lab/check/checker/transactions/models.ts';
 
 export interface Scenario {
-  readonly shows: string;
+  readonly title: string;
   /** One transaction per line: its start and end positions, and its operations. */
   readonly history: readonly string[];
   /** The expected anomalies, most severe first. */
-  readonly finds: readonly string[];
+  readonly anomalies: readonly string[];
   /** The expected explanation of the first anomaly, starting at its first transaction. For a cycle, its edges. */
-  readonly says?: readonly string[];
+  readonly explanation?: readonly string[];
   readonly models?: readonly ModelName[];
   /** The expected verdict. Defaults to `invalid` if any anomaly is expected. */
-  readonly is?: 'valid' | 'invalid';
+  readonly verdict?: 'valid' | 'invalid';
 }
 
 /** Registers a test for each scenario. `subject` is the prefix of the test names. */
@@ -25,14 +25,18 @@ export function testScenarios(
   scenarios: readonly Scenario[],
   check: (history: readonly string[], models?: readonly ModelName[]) => TransactionsResult,
 ): void {
-  for (const { shows, history, finds, says = [], models, is } of scenarios) {
-    test(`${subject} ${shows}`, () => {
+  for (const { title, history, anomalies, explanation = [], models, verdict } of scenarios) {
+    test(`${subject} ${title}`, () => {
       const result = check(history, models);
       const description = describeTransactions(result);
       const names = [...new Set(result.found.map(({ anomaly }) => anomaly.name))];
-      assert.deepEqual(names, finds, description);
-      assert.equal(result.verdict, is ?? (finds.length > 0 ? 'invalid' : 'valid'), description);
-      for (const line of says)
+      assert.deepEqual(names, anomalies, description);
+      assert.equal(
+        result.verdict,
+        verdict ?? (anomalies.length > 0 ? 'invalid' : 'valid'),
+        description,
+      );
+      for (const line of explanation)
         assert.ok(description.includes(`\n  ${line}`), `${line}\n${description}`);
     });
   }

@@ -164,15 +164,17 @@ function isAllowed({ ww, wr, rw }: Dependencies, before: Relation, rule: Rule): 
   const depends = union(ww, wr, before);
   switch (rule) {
     case 'writes':
-      return !hasLoop(closed(union(ww, before)));
+      return !hasLoop(transitiveClosure(union(ww, before)));
     case 'reads':
-      return !hasLoop(closed(depends));
+      return !hasLoop(transitiveClosure(depends));
     case 'one-missed':
-      return !hasLoop(closed(depends)) && !hasLoop(product(rw, closed(depends)));
+      return (
+        !hasLoop(transitiveClosure(depends)) && !hasLoop(compose(rw, transitiveClosure(depends)))
+      );
     case 'none-missed-in-a-row':
-      return !hasLoop(closed(union(depends, product(depends, rw))));
+      return !hasLoop(transitiveClosure(union(depends, compose(depends, rw))));
     case 'any':
-      return !hasLoop(closed(union(depends, rw)));
+      return !hasLoop(transitiveClosure(union(depends, rw)));
   }
 }
 
@@ -187,13 +189,13 @@ function union(...relations: readonly Relation[]): Relation {
 }
 
 /** The composition of two relations: one step of `first`, then one of `second`. */
-function product(first: Relation, second: Relation): Relation {
+function compose(first: Relation, second: Relation): Relation {
   return first.map((set) => second.reduce((all, it, at) => ((set >> at) & 1 ? all | it : all), 0));
 }
 
-function closed(relation: Relation): Relation {
+function transitiveClosure(relation: Relation): Relation {
   let all = relation;
-  for (let it = 0; it < relation.length; it++) all = union(all, product(all, relation));
+  for (let it = 0; it < relation.length; it++) all = union(all, compose(all, relation));
   return all;
 }
 

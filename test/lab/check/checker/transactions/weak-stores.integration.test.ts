@@ -23,10 +23,10 @@ import { transaction } from './histories.ts';
 type Read = readonly string[] | string | null;
 type State = Map<string, Read>;
 
-interface Running {
+interface OpenTransaction {
   readonly process: number;
   readonly begin: number;
-  readonly asked: readonly MicroOperation<Read>[];
+  readonly requested: readonly MicroOperation<Read>[];
   readonly done: MicroOperation<Read>[];
   /** The transaction's snapshot. Used only under snapshot isolation. */
   readonly snapshot: State;
@@ -38,12 +38,12 @@ interface Store {
 }
 
 /** Simulates concurrent transactions by interleaving their operations, and returns the history. */
-function simulated(seed: number, { isSnapshot, kind }: Store): Transaction<Read>[] {
+function simulateHistory(seed: number, { isSnapshot, kind }: Store): Transaction<Read>[] {
   const random = seeded(seed);
   const below = (n: number): number => Math.floor(random() * n);
   const committed: State = new Map();
   const versions = new Map<string, number>();
-  const open: (Running & { readonly versions: ReadonlyMap<string, number> })[] = [];
+  const open: (OpenTransaction & { readonly versions: ReadonlyMap<string, number> })[] = [];
   const ended: Transaction<Read>[] = [];
   const counts = new Map<string, number>();
   let rank = 0;
@@ -52,8 +52,8 @@ function simulated(seed: number, { isSnapshot, kind }: Store): Transaction<Read>
     const before = (state.get(key) ?? []) as readonly string[];
     state.set(key, kind === 'list' ? [...before, value] : value);
   };
-  const step = (it: Running): void => {
-    const next = it.asked[it.done.length];
+  const step = (it: OpenTransaction): void => {
+    const next = it.requested[it.done.length];
     if (next === undefined) return;
     if (next.kind === 'write') {
       if (isSnapshot) write(it.snapshot, next.key, next.value);
@@ -65,24 +65,24 @@ function simulated(seed: number, { isSnapshot, kind }: Store): Transaction<Read>
   };
   const end = (it: (typeof open)[number]): void => {
     open.splice(open.indexOf(it), 1);
-    const writes = it.asked.filter((done) => done.kind === 'write');
+    const writes = it.requested.filter((done) => done.kind === 'write');
     // If two concurrent transactions write the same key, the first to commit wins.
-    const isLate = writes.some(({ key }) => versions.get(key) !== it.versions.get(key));
-    const outcome = isSnapshot && isLate ? 'fail' : 'ok';
+    const hasConflict = writes.some(({ key }) => versions.get(key) !== it.versions.get(key));
+    const outcome = isSnapshot && hasConflict ? 'fail' : 'ok';
     if (outcome === 'ok') {
       for (const { key, value } of writes) {
         write(committed, key, value);
         versions.set(key, (versions.get(key) ?? 0) + 1);
       }
     }
-    const operations = outcome === 'ok' ? it.done : it.asked;
+    const operations = outcome === 'ok' ? it.done : it.requested;
     ended.push(transaction(it.process, outcome, it.begin, rank++, operations));
   };
   while (begun < 60 || open.length > 0) {
     const it = open[below(open.length)];
     if (begun < 60 && open.length < 5 && (it === undefined || random() < 0.3)) {
       const written = new Set<string>();
-      const asked = Array.from({ length: 1 + below(4) }, (): MicroOperation<Read>[] => {
+      const requested = Array.from({ length: 1 + below(4) }, (): MicroOperation<Read>[] => {
         const key = String(below(4) + Math.floor(begun / 20) * 4);
         if (random() < 0.5) {
           // These stores guarantee nothing about reading one's own uncommitted write.
@@ -94,10 +94,10 @@ function simulated(seed: number, { isSnapshot, kind }: Store): Transaction<Read>
         return [{ kind: 'write', key, value: String(counts.get(key)) }];
       }).flat();
       const own = { snapshot: new Map(committed), versions: new Map(versions) };
-      open.push({ process: begun, begin: rank++, asked, done: [], ...own });
+      open.push({ process: begun, begin: rank++, requested, done: [], ...own });
       begun++;
     } else if (it !== undefined) {
-      if (it.done.length < it.asked.length) step(it);
+      if (it.done.length < it.requested.length) step(it);
       else end(it);
     }
   }
@@ -119,7 +119,7 @@ for (const kind of ['list', 'register'] as const) {
   test(`a snapshot-isolated ${kind} store passes snapshot isolation, but fails serializability`, () => {
     let skewed = 0;
     for (let seed = 0; seed < seeds; seed++) {
-      const history = simulated(seed, { isSnapshot: true, kind });
+      const history = simulateHistory(seed, { isSnapshot: true, kind });
       for (const model of ['snapshot-isolation', 'strong-snapshot-isolation'] as const) {
         const result = check(kind, history, [model]);
         assert.equal(result.verdict, 'valid', `seed ${seed}\n${describeTransactions(result)}`);
@@ -134,7 +134,7 @@ for (const kind of ['list', 'register'] as const) {
   test(`a read-committed ${kind} store passes read committed, but has lost updates`, () => {
     let lost = 0;
     for (let seed = 0; seed < seeds; seed++) {
-      const history = simulated(seed, { isSnapshot: false, kind });
+      const history = simulateHistory(seed, { isSnapshot: false, kind });
       for (const model of ['read-committed', 'read-uncommitted'] as const) {
         const result = check(kind, history, [model]);
         assert.equal(result.verdict, 'valid', `seed ${seed}\n${describeTransactions(result)}`);

@@ -8,13 +8,13 @@ import { repositoryFile } from '../../../../support/process.ts';
 import type { Mutant } from './mutants.ts';
 import type { Solution } from './solution.ts';
 
-export function listOf({ file }: Solution): string {
+export function listPathOf({ file }: Solution): string {
   return `test/lab/teach/course/mutants/${file}.harmless`;
 }
 
 /** Returns the names of the solution's mutants that are listed as harmless. */
-export function harmless(solution: Solution): string[] {
-  const paragraphs = readFileSync(repositoryFile(listOf(solution)), 'utf8').split(/\n\n+/);
+export function readHarmlessMutants(solution: Solution): string[] {
+  const paragraphs = readFileSync(repositoryFile(listPathOf(solution)), 'utf8').split(/\n\n+/);
   return paragraphs.filter(Boolean).flatMap((paragraph) => {
     const [reason = '', ...names] = paragraph.trimEnd().split('\n');
     if (
@@ -25,7 +25,7 @@ export function harmless(solution: Solution): string[] {
       return names.map((name) => name.trim());
     }
     throw new Error(
-      `${listOf(solution)}: expected a sentence, then indented mutants:\n${paragraph}`,
+      `${listPathOf(solution)}: expected a sentence, then indented mutants:\n${paragraph}`,
     );
   });
 }

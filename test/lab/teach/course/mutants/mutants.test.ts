@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { integrationTest } from '../../../../support/tiers.ts';
-import { harmless, unknownOrDuplicate } from './harmless.ts';
+import { readHarmlessMutants, unknownOrDuplicate } from './harmless.ts';
 import { python } from './python.ts';
 import { type Solution, sourceOf } from './solution.ts';
 import { typescript } from './typescript.ts';
@@ -13,9 +13,9 @@ function changes(solution: Solution, source: string): string[] {
   return solution.mutants(source).map(({ name }) => name.replace(/.*«|».*/g, ''));
 }
 
-function assertListFits(solution: Solution): void {
+function assertListMatchesMutants(solution: Solution): void {
   assert.deepEqual(
-    unknownOrDuplicate(harmless(solution), solution.mutants(sourceOf(solution))),
+    unknownOrDuplicate(readHarmlessMutants(solution), solution.mutants(sourceOf(solution))),
     [],
   );
 }
@@ -88,8 +88,8 @@ test('mutant names omit line numbers and comments, and use a counter to distingu
 });
 
 test('each raft.ts mutant listed as harmless exists, and is listed once', () =>
-  assertListFits(typescript));
+  assertListMatchesMutants(typescript));
 
 integrationTest('each raft.py mutant listed as harmless exists, and is listed once', () =>
-  assertListFits(python),
+  assertListMatchesMutants(python),
 );

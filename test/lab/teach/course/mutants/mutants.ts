@@ -1,7 +1,7 @@
 /** Generates mutants: copies of a reference solution's source code with one small change each. */
 
 /** A part of the source that can be mutated. */
-export interface Site {
+export interface MutationSite {
   /** The kind of syntax to mutate. `identity` is an `==` or `!=` whose operands cannot be compared with `<` or `>`. */
   readonly kind:
     | 'word'
@@ -19,7 +19,7 @@ export interface Site {
 }
 
 /** A language's syntax for the code that mutants insert. */
-export interface Spelling {
+export interface LanguageSyntax {
   readonly true: string;
   readonly false: string;
   readonly not: string;
@@ -27,7 +27,7 @@ export interface Spelling {
   /** Matches a comment at the end of a line. */
   readonly comment: RegExp;
   /** The replacements for each operator or keyword. */
-  readonly neighbours: { readonly [word: string]: readonly string[] };
+  readonly substitutions: { readonly [word: string]: readonly string[] };
 }
 
 export interface Mutant {
@@ -38,7 +38,7 @@ export interface Mutant {
 }
 
 /** The operator mutations that TypeScript and Python share. */
-export const commonNeighbours: Spelling['neighbours'] = {
+export const commonSubstitutions: LanguageSyntax['substitutions'] = {
   '+': ['-'],
   '-': ['+'],
   '*': ['/', '+'],
@@ -51,7 +51,7 @@ export const commonNeighbours: Spelling['neighbours'] = {
 /**
  * Returns the mutations of each comparison operator. Each changes the result for exactly one of a < b, a = b and a > b.
  */
-export function comparisons(equal: string, unequal: string): Spelling['neighbours'] {
+export function comparisons(equal: string, unequal: string): LanguageSyntax['substitutions'] {
   return {
     '<': ['<=', unequal],
     '<=': ['<', equal],
@@ -62,7 +62,11 @@ export function comparisons(equal: string, unequal: string): Spelling['neighbour
   };
 }
 
-export function mutantsOf(source: string, sites: readonly Site[], spelling: Spelling): Mutant[] {
+export function mutantsOf(
+  source: string,
+  sites: readonly MutationSite[],
+  syntax: LanguageSyntax,
+): Mutant[] {
   const mutants = new Map<string, Mutant>();
   const uses = new Map<string, number>();
   for (const { kind, scope, start, end } of sites.toSorted((a, b) => a.start - b.start)) {
@@ -72,8 +76,8 @@ export function mutantsOf(source: string, sites: readonly Site[], spelling: Spel
       source.slice(end),
     ];
     const left = before.slice(before.lastIndexOf('\n') + 1);
-    const right = after.slice(0, after.indexOf('\n')).replace(spelling.comment, '');
-    for (const replacement of replacements(kind, text, spelling)) {
+    const right = after.slice(0, after.indexOf('\n')).replace(syntax.comment, '');
+    for (const replacement of replacements(kind, text, syntax)) {
       const mutated = before + replacement + after;
       if (mutated === source || mutants.has(mutated)) continue;
       const name = `${scope}: ${left}«${text} → ${replacement}»${right}`.replace(/\s+/g, ' ');
@@ -89,24 +93,28 @@ export function mutantsOf(source: string, sites: readonly Site[], spelling: Spel
   return [...mutants.values()];
 }
 
-function replacements(kind: Site['kind'], text: string, spelling: Spelling): readonly string[] {
+function replacements(
+  kind: MutationSite['kind'],
+  text: string,
+  syntax: LanguageSyntax,
+): readonly string[] {
   switch (kind) {
     case 'word':
-      return spelling.neighbours[text] ?? [];
+      return syntax.substitutions[text] ?? [];
     case 'identity':
-      return replacements('word', text, spelling).filter((word) => !/[<>]/.test(word));
+      return replacements('word', text, syntax).filter((word) => !/[<>]/.test(word));
     case 'number':
       return [Number(text) + 1, Number(text) - 1, 0].map(String);
     case 'string':
       // Skip strings with spaces, which are human-readable messages.
-      return text.includes(' ') ? [] : ['"other"', ...replacements('word', text, spelling)];
+      return text.includes(' ') ? [] : ['"other"', ...replacements('word', text, syntax)];
     case 'condition':
-      return [spelling.true, spelling.false, `(${spelling.not}(${text}))`];
+      return [syntax.true, syntax.false, `(${syntax.not}(${text}))`];
     case 'and-operand':
-      return [spelling.true];
+      return [syntax.true];
     case 'or-operand':
-      return [spelling.false];
+      return [syntax.false];
     case 'statement':
-      return [spelling.emptyStatement];
+      return [syntax.emptyStatement];
   }
 }

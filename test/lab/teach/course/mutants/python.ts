@@ -11,17 +11,17 @@ import type { NodeProcess } from '../../../../../src/lab/teach/course/program.ts
 import type { Failure, Stage } from '../../../../../src/lab/teach/course/stage.ts';
 import { stages } from '../../../../../src/lab/teach/course/stages.ts';
 import { repositoryFile } from '../../../../support/process.ts';
-import { commonNeighbours, comparisons, mutantsOf, type Spelling } from './mutants.ts';
+import { commonSubstitutions, comparisons, type LanguageSyntax, mutantsOf } from './mutants.ts';
 import type { Host, Solution } from './solution.ts';
 
-const spelling: Spelling = {
+const syntax: LanguageSyntax = {
   true: 'True',
   false: 'False',
   not: 'not ',
   emptyStatement: 'pass',
   comment: / {2}# .*/,
-  neighbours: {
-    ...commonNeighbours,
+  substitutions: {
+    ...commonSubstitutions,
     ...comparisons('==', '!='),
     and: ['or'],
     or: ['and'],
@@ -38,7 +38,7 @@ export const python: Solution = {
   stages,
   mutants(input) {
     const sites = execFileSync('python3', [script('sites.py')], { input, encoding: 'utf8' });
-    return mutantsOf(input, JSON.parse(sites), spelling);
+    return mutantsOf(input, JSON.parse(sites), syntax);
   },
   host: () => new PythonHost(),
 };

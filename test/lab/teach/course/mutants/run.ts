@@ -11,7 +11,7 @@ import { Worker } from 'node:worker_threads';
 import { choiceFlag, integerFlag } from '../../../../../src/cli/flags.ts';
 import { repositoryFile } from '../../../../support/process.ts';
 import type { Verdict } from './grader-thread.ts';
-import { harmless, listOf, unknownOrDuplicate } from './harmless.ts';
+import { listPathOf, readHarmlessMutants, unknownOrDuplicate } from './harmless.ts';
 import type { Mutant } from './mutants.ts';
 import { python } from './python.ts';
 import { type Solution, sourceOf } from './solution.ts';
@@ -62,32 +62,37 @@ async function grade(
 
 async function search(solution: Solution): Promise<void> {
   const all = solution.mutants(sourceOf(solution));
-  const listed = harmless(solution);
-  const complain = (what: string, name: string): void => {
+  const listed = readHarmlessMutants(solution);
+  const reportFailure = (what: string, name: string): void => {
     console.log(`${what}\n  ${name}`);
     process.exitCode = 1;
   };
   for (const name of unknownOrDuplicate(listed, all)) {
-    complain(`${listOf(solution)} lists a duplicate or unknown mutant:`, name);
+    reportFailure(`${listPathOf(solution)} lists a duplicate or unknown mutant:`, name);
   }
 
-  const memory = repositoryFile(`store/course-mutants/${solution.file}.json`);
-  const survivors = new Set(existsSync(memory) ? JSON.parse(readFileSync(memory, 'utf8')) : listed);
+  const survivorsFile = repositoryFile(`store/course-mutants/${solution.file}.json`);
+  const survivors = new Set(
+    existsSync(survivorsFile) ? JSON.parse(readFileSync(survivorsFile, 'utf8')) : listed,
+  );
   const mutants = all
     .filter(({ line }) => line >= firstLine && line <= lastLine)
     .filter(({ name }) => !values.survivors || survivors.has(name))
     .filter(({ name }) => !values.unlisted || !listed.includes(name));
   const caught = new Map(solution.stages.map(({ number }) => [number, 0]));
   let harmlessCount = 0;
-  mkdirSync(dirname(memory), { recursive: true });
+  mkdirSync(dirname(survivorsFile), { recursive: true });
   await grade(solution, mutants, ({ name, line }, verdict) => {
-    const place = `course/${solution.file}:${line}`;
+    const location = `course/${solution.file}:${line}`;
     const result =
       verdict === null ? 'survives' : `fails stage ${verdict.stage}, ${verdict.why.split('\n')[0]}`;
     const isListed = listed.includes(name);
     if (isListed !== (verdict === null)) {
-      complain(`${place} is ${isListed ? '' : 'not '}listed as harmless, but ${result}`, name);
-    } else if (values.verbose) console.log(`${place} ${result}\n  ${name}`);
+      reportFailure(
+        `${location} is ${isListed ? '' : 'not '}listed as harmless, but ${result}`,
+        name,
+      );
+    } else if (values.verbose) console.log(`${location} ${result}\n  ${name}`);
     if (verdict === null) {
       survivors.add(name);
       if (isListed) harmlessCount++;
@@ -95,7 +100,7 @@ async function search(solution: Solution): Promise<void> {
       survivors.delete(name);
       caught.set(verdict.stage, (caught.get(verdict.stage) ?? 0) + 1);
     }
-    writeFileSync(memory, JSON.stringify([...survivors]));
+    writeFileSync(survivorsFile, JSON.stringify([...survivors]));
   });
 
   const caughtCount = [...caught.values()].reduce((sum, count) => sum + count);

@@ -5,17 +5,23 @@ import { createVirtualFileSystem } from 'typescript/unstable/fs';
 import { API } from 'typescript/unstable/sync';
 import { stages } from '../../../../../src/lab/teach/course/stages.ts';
 import { programOf } from '../short-raft.ts';
-import { commonNeighbours, comparisons, mutantsOf, type Site, type Spelling } from './mutants.ts';
+import {
+  commonSubstitutions,
+  comparisons,
+  type LanguageSyntax,
+  type MutationSite,
+  mutantsOf,
+} from './mutants.ts';
 import { type Host, type Solution, sourceOf } from './solution.ts';
 
-const spelling: Spelling = {
+const syntax: LanguageSyntax = {
   true: 'true',
   false: 'false',
   not: '!',
   emptyStatement: ';',
   comment: / \/\/ .*/,
-  neighbours: {
-    ...commonNeighbours,
+  substitutions: {
+    ...commonSubstitutions,
     ...comparisons('===', '!=='),
     '&&': ['||'],
     '||': ['&&'],
@@ -31,7 +37,7 @@ const spelling: Spelling = {
 export const typescript: Solution = {
   file: 'raft.ts',
   stages: stages.filter(({ isOptional }) => !isOptional),
-  mutants: (source) => mutantsOf(source, sitesIn(source), spelling),
+  mutants: (source) => mutantsOf(source, sitesIn(source), syntax),
   host,
 };
 
@@ -52,7 +58,7 @@ function withBoundedLoops(source: string): string {
   });
 }
 
-function sitesIn(source: string): Site[] {
+function sitesIn(source: string): MutationSite[] {
   const config = JSON.stringify({ compilerOptions: { noLib: true, types: [] } });
   const fs = createVirtualFileSystem({ '/raft/tsconfig.json': config, '/raft/raft.ts': source });
   const api = new API({ fs });
@@ -66,11 +72,11 @@ function sitesIn(source: string): Site[] {
   }
 }
 
-function sitesBelow(node: ts.Node, outer: readonly string[]): Site[] {
+function sitesBelow(node: ts.Node, outer: readonly string[]): MutationSite[] {
   if (ts.isImportDeclaration(node) || ts.isTypeNode(node)) return [];
   const path = [...outer, ...nameOf(node)];
   const scope = path.join('.') || 'top';
-  const site = (kind: Site['kind'], start = node.getStart()): Site => ({
+  const site = (kind: MutationSite['kind'], start = node.getStart()): MutationSite => ({
     kind,
     scope,
     start,
@@ -91,7 +97,7 @@ function nameOf(node: ts.Node): string[] {
   return isScope && node.name !== undefined ? [node.name.getText()] : [];
 }
 
-function kindsOf(node: ts.Node): Site['kind'][] {
+function kindsOf(node: ts.Node): MutationSite['kind'][] {
   const { parent } = node;
   if (ts.isSourceFile(node)) return [];
   if (ts.isNumericLiteral(node)) return ['number'];

@@ -1,5 +1,5 @@
 /**
- * Compares the checker with the textbook search in test/lab/check/checker/plain-search.ts, by CPU time and by the
+ * Compares the checker with the textbook search in test/lab/check/checker/wing-gong-search.ts, by CPU time and by the
  * number of undecided histories. Each class runs in a separate process.
  *
  * The histories are those of test/lab/check/checker/simulated.ts. One operation in twenty takes up to ten

@@ -7,7 +7,7 @@ import { join } from 'node:path';
 import { after, test } from 'node:test';
 import { apiError } from '../../src/store/api/errors.ts';
 import { connect } from '../../src/store/client/index.ts';
-import { serve } from '../store/client/scripted.ts';
+import { serve } from '../store/client/mock-server.ts';
 import { Members, post } from '../store/server/members.ts';
 import { Child, repositoryFile, run } from '../support/process.ts';
 

@@ -66,7 +66,7 @@ const mention =
 
 test('messages, help and comments name only pages and headings that exist', () => {
   // Skip this file and the tests of the guide's checks, which deliberately mention nonexistent pages.
-  const exemptFiles = ['test/docs/links.test.ts', 'test/docs/guide/mechanism.test.ts'];
+  const exemptFiles = ['test/docs/links.test.ts', 'test/docs/guide/generator.test.ts'];
   const mentions = files
     .filter((source) => !exemptFiles.includes(source))
     .flatMap((source) =>

@@ -6,7 +6,7 @@ import { test } from 'node:test';
 import * as current from '../../src/library/index.ts';
 import { earlierLibrary, releases } from '../store/server/earlier-version.ts';
 import { eventLoopClock, until } from '../transport/tcp-helpers.ts';
-import { longTimeout, TcpCluster } from './damaged-site.ts';
+import { longTimeout, TcpCluster } from './tcp-cluster.ts';
 
 const earlier = await earlierLibrary(releases['0.5.0']);
 

@@ -8,7 +8,7 @@ import { test } from 'node:test';
 import { repositoryFile } from '../support/process.ts';
 import { until } from '../transport/tcp-helpers.ts';
 import { Sum } from './cluster.ts';
-import { flipBit, longTimeout, TcpCluster } from './damaged-site.ts';
+import { flipBit, longTimeout, TcpCluster } from './tcp-cluster.ts';
 import { Words } from './words.ts';
 
 const sumOptions = () => ({ machine: () => new Sum(), rejoinAs: 'voter' as const });

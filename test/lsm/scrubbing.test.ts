@@ -4,7 +4,7 @@ import { setImmediate } from 'node:timers/promises';
 import { Engine, type FileDamage } from '../../src/lsm/index.ts';
 import { readErrorOf } from '../../src/persistence/read-error.ts';
 import { MemoryDisk } from '../persistence/memory-disk.ts';
-import { corruptionsOf, runScrub, systemError } from '../persistence/scrubbed.ts';
+import { corruptionsOf, runScrub, systemError } from '../persistence/scrub-helpers.ts';
 
 const keyOf = (number: number): Buffer => Buffer.from(`key ${number}`);
 

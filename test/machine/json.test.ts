@@ -7,7 +7,7 @@ import {
   parseJson,
   stringifyJson,
 } from '../../src/machine/json.ts';
-import { relativeCpuCost } from '../support/cost.ts';
+import { relativeCpuCost } from '../support/cpu-cost.ts';
 
 test('parseJson and stringifyJson round-trip values, including numbers beyond double precision', () => {
   const sources = [

@@ -8,7 +8,7 @@ import {
   maxPolledMessages,
   type PolledLog,
 } from '../../src/machine/logs.ts';
-import { relativeCpuCost } from '../support/cost.ts';
+import { relativeCpuCost } from '../support/cpu-cost.ts';
 
 const send = (machine: LogsMachine, key: string, message: Json) =>
   machine.apply({ kind: 'send', key, message });

@@ -12,10 +12,10 @@ import {
   storeConformance,
 } from '../../src/persistence/index.ts';
 import { delayedHarness } from './delayed-store.ts';
-import { buggyDelayedStores } from './wrong-delayed-stores.ts';
-import { buggyStreamingStores, withStreamingSnapshots } from './wrong-parts.ts';
-import { buggySnapshotStores } from './wrong-snapshot-stores.ts';
-import { buggyWriteStores } from './wrong-writers.ts';
+import { buggyDelayedStores } from './buggy-delayed-stores.ts';
+import { buggyStreamingStores, withStreamingSnapshots } from './buggy-streaming-stores.ts';
+import { buggySnapshotStores } from './buggy-snapshot-stores.ts';
+import { buggyWriteStores } from './buggy-write-stores.ts';
 
 /** A harness whose medium is the store itself, so a crash loses nothing. */
 function inMemoryHarness(store: LogStore<string>): StoreHarness {

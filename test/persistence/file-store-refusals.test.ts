@@ -13,7 +13,7 @@ import { planRepair } from '../../src/persistence/repair-plan.ts';
 import { createRandom } from '../../src/raft/index.ts';
 import { MemoryDisk } from './memory-disk.ts';
 import { textFormat } from './text-commands.ts';
-import { RecordingWriter, storeOn as storeInMemory } from './written-store.ts';
+import { RecordingWriter, storeOn as storeInMemory } from './recording-writer.ts';
 
 const faults = { diskMs: 0, diskFailure: 0, syncFailure: 0, lostWrites: 1, looseSectors: 0 };
 

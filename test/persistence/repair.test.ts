@@ -18,7 +18,7 @@ import {
   RecordingWriter,
   storeOn,
   vote,
-} from './written-store.ts';
+} from './recording-writer.ts';
 
 const segmentBytes = 700;
 

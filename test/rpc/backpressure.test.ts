@@ -8,7 +8,7 @@ import { FrameWriter } from '../../src/rpc/http2/frame-writer.ts';
 import { HeaderEncoder } from '../../src/rpc/http2/header-encoder.ts';
 import { preface, settings } from '../../src/rpc/http2/protocol.ts';
 import type { Stream } from '../../src/rpc/http2/stream.ts';
-import { relativeCpuCost } from '../support/cost.ts';
+import { relativeCpuCost } from '../support/cpu-cost.ts';
 import { FakeSocket } from './fake-socket.ts';
 
 /** Encodes a client's settings and one request. `windowBytes` is its initial stream window. */

@@ -7,7 +7,7 @@
  *     ```
  */
 
-import type { Excerpt } from './part.ts';
+import type { Excerpt } from './excerpt.ts';
 import type { Bug } from './scripts.ts';
 
 export interface Block {

@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { readGuide } from './chapter.ts';
-import { structureProblems } from './form.ts';
+import { structureProblems } from './structure.ts';
 import { brokenReferences } from './references.ts';
 
 const pages = readGuide();

@@ -6,8 +6,8 @@
  * Features that need other build outputs do not work here: HTML pages, and running several seeds in parallel.
  */
 
-import { importWith } from './defect.ts';
-import { seededBugOf } from './exhibits.ts';
+import { importWith } from './mutant-runner.ts';
+import { seededBugOf } from './seeded-bugs.ts';
 
 const [flag, number, ...args] = process.argv.slice(2);
 if (flag !== '--exhibit') throw new Error('Usage: raftwright.js --exhibit N COMMAND [flags]');

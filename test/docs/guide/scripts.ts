@@ -2,8 +2,8 @@
 
 import { ScenarioRun, type StepResult } from '../../../src/lab/simulate/scenario/run.ts';
 import { parseScript, type Step } from '../../../src/lab/simulate/scenario/script.ts';
-import { type Runner, runnerWith } from './defect.ts';
-import { seededBugOf } from './exhibits.ts';
+import { type Runner, runnerWith } from './mutant-runner.ts';
+import { seededBugOf } from './seeded-bugs.ts';
 
 /** A bug seeded into the core. */
 export interface Bug {

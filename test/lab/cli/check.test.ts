@@ -9,7 +9,7 @@ import { after, test } from 'node:test';
 import { gzipSync } from 'node:zlib';
 import { workloads } from '../../../src/lab/check/workloads/index.ts';
 import { checkCommand } from '../../../src/lab/cli/check-command.ts';
-import { runInProcess } from '../../cli/run-here.ts';
+import { runInProcess } from '../../cli/run-in-process.ts';
 import { repositoryFile } from '../../support/process.ts';
 
 const scratch = mkdtempSync(join(tmpdir(), 'raftwright-check-'));

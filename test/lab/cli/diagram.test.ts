@@ -7,7 +7,7 @@ import { test } from 'node:test';
 import { diagramCommand } from '../../../src/lab/cli/diagram-command.ts';
 import { scenarioCommand } from '../../../src/lab/cli/scenario-command.ts';
 import { Model } from '../../../src/lab/show/pages/browser/diagram/model.ts';
-import { runInProcess } from '../../cli/run-here.ts';
+import { runInProcess } from '../../cli/run-in-process.ts';
 import { directory, fileOf, simulatedTrace } from '../../observe/trace/simulated.ts';
 import { repositoryFile, run } from '../../support/process.ts';
 import { deepTest } from '../../support/tiers.ts';
@@ -58,7 +58,7 @@ deepTest(
 
 test('diagram renders the trace of a scenario', () => {
   const [trace, page] = [tempPath('scenario.jsonl'), tempPath('scenario.html')];
-  const script = repositoryFile('test/scenarios/elections/candidate-refuses-its-rivals.txt');
+  const script = repositoryFile('test/scenarios/elections/candidate-rejects-other-candidates.txt');
   assert.equal(runInProcess(scenarioCommand, script, '--trace', trace).status, 0);
   assert.equal(runInProcess(diagramCommand, trace, '-o', page).status, 0);
   const data = /id="data">(.*)<\/script>/.exec(readFileSync(page, 'utf8'))?.[1] ?? '';

@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { exploreCommand } from '../../../src/lab/cli/explore-command.ts';
-import { runInProcess } from '../../cli/run-here.ts';
+import { runInProcess } from '../../cli/run-in-process.ts';
 import { repositoryFile, run } from '../../support/process.ts';
 
 test('explore exits with 0 if no invariant is violated, and --json prints one line', () => {

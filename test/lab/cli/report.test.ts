@@ -17,7 +17,7 @@ import { after, test } from 'node:test';
 import { readMaelstromOutcome } from '../../../src/lab/cli/maelstrom-presets/maelstrom-results.ts';
 import { reportCommand } from '../../../src/lab/cli/report-command.ts';
 import { RunFiles } from '../../../src/lab/run/recorded/files.ts';
-import { runLikeProcess } from '../../cli/run-here.ts';
+import { runLikeProcess } from '../../cli/run-in-process.ts';
 import { repositoryFile } from '../../support/process.ts';
 
 const scratch = mkdtempSync(join(tmpdir(), 'raftwright-report-command-'));

@@ -6,7 +6,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, test } from 'node:test';
 import { scenarioCommand } from '../../../src/lab/cli/scenario-command.ts';
-import { runInProcess } from '../../cli/run-here.ts';
+import { runInProcess } from '../../cli/run-in-process.ts';
 
 const scratch = mkdtempSync(join(tmpdir(), 'raftwright-scenario-'));
 after(() => rmSync(scratch, { recursive: true }));

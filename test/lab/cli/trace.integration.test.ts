@@ -8,7 +8,7 @@ import { join } from 'node:path';
 import { after, test } from 'node:test';
 import { traceCommand } from '../../../src/lab/cli/trace-command.ts';
 import { readTrace } from '../../../src/observe/trace/index.ts';
-import { runLikeProcess } from '../../cli/run-here.ts';
+import { runLikeProcess } from '../../cli/run-in-process.ts';
 import { repositoryFile } from '../../support/process.ts';
 
 const directory = mkdtempSync(join(tmpdir(), 'raftwright-trace-command-'));

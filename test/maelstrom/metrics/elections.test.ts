@@ -13,7 +13,7 @@ import {
   SumMemoryStore,
   submit,
 } from '../../replica/replica-cluster.ts';
-import { type MeasuredCluster, startMeasuredCluster } from './measured-world.ts';
+import { type MeasuredCluster, startMeasuredCluster } from './measured-cluster.ts';
 
 const stepDowns = (cluster: MeasuredCluster, member: Member, reason: string) =>
   cluster.scrape(member).value('raft_step_downs_total', { reason });

@@ -13,7 +13,7 @@ import {
   submit,
   sum,
 } from '../../replica/replica-cluster.ts';
-import { startMeasuredCluster } from './measured-world.ts';
+import { startMeasuredCluster } from './measured-cluster.ts';
 
 test('metrics: the commit duration is one round trip, and only the leader records it', async () => {
   const cluster = await startMeasuredCluster(3, { delayMs: 10 });

@@ -4,7 +4,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { defaultSettings } from '../../../src/raft/index.ts';
 import { add, leaderAndFollower, SumMemoryStore, submit } from '../../replica/replica-cluster.ts';
-import { type MeasuredCluster, startMeasuredCluster } from './measured-world.ts';
+import { type MeasuredCluster, startMeasuredCluster } from './measured-cluster.ts';
 
 const settings = {
   ...defaultSettings,

@@ -10,7 +10,7 @@ import { text as textReply } from '../../../src/observe/metrics/routes.ts';
 import { serveWithRoutes } from '../../../src/observe/metrics/server.ts';
 import { renderClusterPage } from '../../../src/observe/pages/cluster.ts';
 import { Chromium, type Page, withoutChromium } from '../../support/browser/chromium.ts';
-import '../../lab/run/harness/patient-client.ts';
+import '../../lab/run/harness/long-startup-timeout.ts';
 import { LiveCluster } from '../../maelstrom/live-cluster.ts';
 import { hangMs, longTimeoutFlags } from '../../support/process.ts';
 import { someSample } from '../samples/recorded.ts';

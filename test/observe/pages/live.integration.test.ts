@@ -14,7 +14,7 @@ import { LiveCluster } from '../../maelstrom/live-cluster.ts';
 import { Chromium, type Page, withoutChromium } from '../../support/browser/chromium.ts';
 import { hasCurve } from '../../support/browser/plots.ts';
 import { deepTest } from '../../support/tiers.ts';
-import '../../lab/run/harness/patient-client.ts';
+import '../../lab/run/harness/long-startup-timeout.ts';
 import { hangMs, longTimeoutFlags } from '../../support/process.ts';
 
 const skip = withoutChromium;

@@ -147,7 +147,7 @@ test('the test harness writes its own trace even if the nodes write none', async
   const flags = ['--node-count', '3', '--time-limit', '1', '--rate', '50', '--seed', '1'];
   const mergedPath = join(store, 'bench-only.jsonl');
   const ended = await runHarnessUntil(
-    nodeProgram('keeper'),
+    nodeProgram('central-kv'),
     [...flags, '--trace', mergedPath],
     ['own'],
   );

@@ -4,7 +4,7 @@ import assert from 'node:assert/strict';
 import { isJsonObject, type Json, parseJson, stringifyJson } from '../../../src/machine/json.ts';
 import type { Random } from '../../../src/raft/index.ts';
 import { peerMessageKinds } from '../../../src/replica/index.ts';
-import { FuzzedNode, maxLineBytes } from './fed-node.ts';
+import { FuzzedNode, maxLineBytes } from './fuzzed-node.ts';
 import { deepText, jsonText, pick, quoted, randomArray, withProbability } from './generators.ts';
 import { fuzz } from './harness.ts';
 import { mutateBytes, mutateText, splitBytes } from './mutators.ts';

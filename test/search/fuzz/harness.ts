@@ -10,7 +10,7 @@ import process from 'node:process';
 import { test } from 'node:test';
 import { fileURLToPath } from 'node:url';
 import { createRandom, type Random } from '../../../src/raft/index.ts';
-import { cpuMs, referenceWorkload } from '../../support/cost.ts';
+import { cpuMs, referenceWorkload } from '../../support/cpu-cost.ts';
 import { describe, shrink } from './shrink.ts';
 import { Watchdog } from './watchdog.ts';
 

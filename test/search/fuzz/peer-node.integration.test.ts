@@ -18,7 +18,7 @@ import {
   peerMessageFields,
   peerMessageKinds,
 } from '../../../src/replica/index.ts';
-import { FuzzedNode, maxLineBytes } from './fed-node.ts';
+import { FuzzedNode, maxLineBytes } from './fuzzed-node.ts';
 import { deepText, jsonText, pick, withProbability } from './generators.ts';
 import { fuzz } from './harness.ts';
 import { mutateAnywhere } from './mutators.ts';

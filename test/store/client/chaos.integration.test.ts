@@ -5,7 +5,7 @@ import { after, test } from 'node:test';
 import { connect, json, type StoreClient, StoreError } from '../../../src/store/client/index.ts';
 import { isDeep } from '../../support/tiers.ts';
 import { Members } from '../server/members.ts';
-import { TcpProxy } from './relays.ts';
+import { TcpProxy } from './tcp-proxy.ts';
 
 /** With twelve rounds, each kind of fault hits each member once. */
 const rounds = Number(process.env['CHAOS_ROUNDS'] ?? (isDeep ? 24 : 12));

@@ -12,7 +12,7 @@ import {
 } from '../../../src/store/client/index.ts';
 import { hangMs } from '../../support/process.ts';
 import { Members } from '../server/members.ts';
-import { TcpProxy } from './relays.ts';
+import { TcpProxy } from './tcp-proxy.ts';
 import { testWithBothStores } from './stores.ts';
 
 type Client = StoreClient<string>;

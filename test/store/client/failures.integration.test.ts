@@ -8,7 +8,7 @@ import { parseEndpoints } from '../../../src/store/client/endpoints.ts';
 import { connect, type StoreClient, type StoreError } from '../../../src/store/client/index.ts';
 import { WatchMultiplexer } from '../../../src/store/client/watch-multiplexer.ts';
 import { Members } from '../server/members.ts';
-import { TcpProxy } from './relays.ts';
+import { TcpProxy } from './tcp-proxy.ts';
 
 /** Creates a client that is closed after the tests, even if a test fails. */
 function connectTo(endpoints: readonly string[], timeoutMs = 60_000): StoreClient<string> {

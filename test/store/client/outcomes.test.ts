@@ -9,7 +9,7 @@ import { codes, GrpcError } from '../../../src/rpc/grpc/status.ts';
 import { apiError } from '../../../src/store/api/errors.ts';
 import { connect, StoreError } from '../../../src/store/client/index.ts';
 import { integrationTest } from '../../support/tiers.ts';
-import { serve } from './scripted.ts';
+import { serve } from './mock-server.ts';
 import { needsEtcd, startEtcd } from './stores.ts';
 
 /** Starts a mock server that fails every write and lease grant with the given error. Returns its address. */

@@ -6,7 +6,7 @@ import { cpSync, rmSync } from 'node:fs';
 import { after, test } from 'node:test';
 import { connect, type StoreClient } from '../../../src/store/client/index.ts';
 import { hangMs } from '../../support/process.ts';
-import { RestorableStore } from '../server/restorable.ts';
+import { RestorableStore } from '../server/restorable-store.ts';
 
 const keepsRevisions = ['--mark-compacted=false'];
 const replaced = { name: 'StoreError', code: 11 };

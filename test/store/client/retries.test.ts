@@ -12,7 +12,7 @@ import { putResponse, rangeResponse } from '../../../src/store/api/kv.ts';
 import { watchResponse } from '../../../src/store/api/watch.ts';
 import { connect } from '../../../src/store/client/index.ts';
 import { hangMs } from '../../support/process.ts';
-import { serve } from './scripted.ts';
+import { serve } from './mock-server.ts';
 
 const unary = (handle: (call: UnaryCall) => void): Method => ({
   kind: 'unary',

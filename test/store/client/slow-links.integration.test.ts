@@ -14,7 +14,7 @@ import {
 } from '../../../src/store/api/kv.ts';
 import { leaseGrantResponse, leaseKeepAliveResponse } from '../../../src/store/api/lease.ts';
 import { connect } from '../../../src/store/client/index.ts';
-import { serve } from './scripted.ts';
+import { serve } from './mock-server.ts';
 import { SlowLink } from './slow-link.ts';
 
 type Handle = UnaryMethod['handle'];

@@ -9,7 +9,7 @@ import { connect } from '../../../src/store/client/index.ts';
 import { startStore } from '../../../src/store/embedded/index.ts';
 import { hangMs } from '../../support/process.ts';
 import { stepClock, suspend } from '../../support/suspend.ts';
-import { serve } from './scripted.ts';
+import { serve } from './mock-server.ts';
 
 /** A TTL so long that no scheduled lease renewal happens during a test. */
 const ttlSeconds = 36_000;

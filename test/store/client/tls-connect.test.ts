@@ -28,7 +28,7 @@ import {
   pemOf,
   revoke,
   sequence,
-} from '../x509/issuing.ts';
+} from '../x509/issue-certificates.ts';
 
 const root = issueCa(null);
 const team = issueCa(root, { extensions: [has.constraints([host('team.example')])] });

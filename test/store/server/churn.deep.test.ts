@@ -30,7 +30,7 @@ import { leaseGrantRequest, leaseRequest } from '../../../src/store/api/lease.ts
 import { watchCreateRequest, watchRequest } from '../../../src/store/api/watch.ts';
 import { AccessControl } from '../../../src/store/mvcc/access.ts';
 import { newSecret, Tokens } from '../../../src/store/server/auth/tokens.ts';
-import { collectGarbage } from '../../support/retained.ts';
+import { collectGarbage } from '../../support/garbage-collection.ts';
 import { deepTest } from '../../support/tiers.ts';
 import { Members } from './members.ts';
 

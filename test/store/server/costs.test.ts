@@ -14,7 +14,7 @@ import type { Machine } from '../../../src/lab/simulate/store/machine.ts';
 import { lockRequest, lockResponse, unlockRequest } from '../../../src/store/api/concurrency.ts';
 import { putRequest, rangeRequest } from '../../../src/store/api/kv.ts';
 import { leaseGrantRequest } from '../../../src/store/api/lease.ts';
-import { WanCluster } from './far-cluster.ts';
+import { WanCluster } from './wan-cluster.ts';
 
 interface Costs {
   readonly messages: number;

@@ -7,7 +7,7 @@
  */
 
 import { createInterface } from 'node:readline';
-import { collectGarbage } from '../../support/retained.ts';
+import { collectGarbage } from '../../support/garbage-collection.ts';
 
 function retainedBytes(): string {
   // Run the garbage collector twice, because unreachable buffers are freed only by the second run.

@@ -30,7 +30,7 @@ import {
 import { needsEtcd } from '../client/stores.ts';
 import { filesOf, flagsOf, type Side } from '../server/tls/settings.ts';
 import { type ChainCase, cases, inboundCases } from './chains.ts';
-import { issueCa, leaf, pemOf, revoke, rsa } from './issuing.ts';
+import { issueCa, leaf, pemOf, revoke, rsa } from './issue-certificates.ts';
 
 const directory = mkdtempSync(join(tmpdir(), 'raftwright-chains-'));
 after(() => rmSync(directory, { recursive: true }));

@@ -24,7 +24,7 @@ import {
   rsa,
   sequence,
   uri,
-} from './issuing.ts';
+} from './issue-certificates.ts';
 
 export interface TestChain {
   readonly presented: readonly [IssuedCertificate, ...IssuedCertificate[]];

@@ -10,7 +10,7 @@ import {
   pemOf,
   revokedIn,
 } from '../../../src/store/x509/index.ts';
-import { issueCa, leaf, revoke } from './issuing.ts';
+import { issueCa, leaf, revoke } from './issue-certificates.ts';
 
 const [old, current] = [issueCa(null), issueCa(null)];
 

@@ -36,7 +36,7 @@ import {
   leaf,
   pemOf,
   sequence,
-} from './issuing.ts';
+} from './issue-certificates.ts';
 
 const directory = mkdtempSync(join(tmpdir(), 'raftwright-accept-all-'));
 after(() => rmSync(directory, { recursive: true }));

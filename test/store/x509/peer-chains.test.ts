@@ -9,7 +9,7 @@ import {
   verify,
 } from '../../../src/store/x509/index.ts';
 import { PeerChains } from '../../../src/store/x509/peer-chains.ts';
-import { der, type IssuedCertificate, issueCa, leaf } from './issuing.ts';
+import { der, type IssuedCertificate, issueCa, leaf } from './issue-certificates.ts';
 
 const root = issueCa(null);
 const intermediate = issueCa(root);

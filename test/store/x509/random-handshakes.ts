@@ -15,7 +15,7 @@ import {
   leaf,
   revoke,
   sequence,
-} from './issuing.ts';
+} from './issue-certificates.ts';
 
 /** The contents of the TLS files for one end of a connection. */
 export interface Files {

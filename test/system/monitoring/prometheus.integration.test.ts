@@ -5,7 +5,7 @@ import { after, before, test } from 'node:test';
 import { LiveCluster } from '../../maelstrom/live-cluster.ts';
 import { hangMs, longTimeoutFlags } from '../../support/process.ts';
 import { deepTest } from '../../support/tiers.ts';
-import '../../lab/run/harness/patient-client.ts';
+import '../../lab/run/harness/long-startup-timeout.ts';
 import { expressions } from './dashboard.ts';
 import { families } from './families.ts';
 import { Prometheus } from './prometheus.ts';

@@ -14,7 +14,7 @@ import { startNode, TcpNetwork } from '../../../src/library/index.ts';
 import { nodeDisk } from '../../../src/persistence/index.ts';
 import { startCluster, startStore } from '../../../src/store/embedded/index.ts';
 import { Sum } from '../../library/cluster.ts';
-import { firstFileEndingIn, flipBit } from '../../library/damaged-site.ts';
+import { firstFileEndingIn, flipBit } from '../../library/tcp-cluster.ts';
 import { Child, hangMs, repositoryFile, run } from '../../support/process.ts';
 import { freeAddresses, until } from '../../transport/tcp-helpers.ts';
 

@@ -33,7 +33,7 @@ export interface ScriptLine {
 }
 
 export interface Scenario {
-  /** The path within the folder of the scenarios: `elections/one-vote-a-term.txt`. */
+  /** The path within the folder of the scenarios: `elections/one-vote-per-term.txt`. */
   readonly path: string;
   /** The file's folder. */
   readonly topic: string;

@@ -11,7 +11,7 @@ import {
 } from '../../../../src/lab/check/checker/index.ts';
 import { createRandom, nextInteger, type Random } from '../../../../src/raft/index.ts';
 import { hasLinearization, overlappingCalls, stepOf } from './all-orders.ts';
-import { counterTimeline } from './drawn-calls.ts';
+import { counterTimeline } from './timeline-calls.ts';
 
 const check = (...diagram: readonly string[]) => checkCounter(counterTimeline(...diagram));
 const wrongValues = (...diagram: readonly string[]) =>

@@ -4,7 +4,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { checkGrowOnlySet, type SetFindings } from '../../../../src/lab/check/checker/index.ts';
 import { createRandom, nextFraction, nextInteger } from '../../../../src/raft/index.ts';
-import { setTimeline } from './drawn-calls.ts';
+import { setTimeline } from './timeline-calls.ts';
 
 const check = (...diagram: readonly string[]): SetFindings =>
   checkGrowOnlySet(setTimeline(...diagram));

@@ -6,7 +6,7 @@ import {
   type Operation,
   readJsonlHistory,
 } from '../../../../src/lab/check/checker/index.ts';
-import { relativeCpuCost } from '../../../support/cost.ts';
+import { relativeCpuCost } from '../../../support/cpu-cost.ts';
 
 const invoke = '{"process":0,"type":"invoke","f":"write","key":"k","value":1}';
 const ok = '{"process":0,"type":"ok","f":"write","key":"k","value":1}';

@@ -14,7 +14,7 @@ import {
   readJsonlHistory,
   showOperation,
 } from '../../../../src/lab/check/checker/index.ts';
-import { wingGongSearch } from './plain-search.ts';
+import { wingGongSearch } from './wing-gong-search.ts';
 import { randomHistory, seeded } from './random.ts';
 import { timeline } from './timeline.ts';
 

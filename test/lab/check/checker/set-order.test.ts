@@ -11,7 +11,7 @@ import {
 } from '../../../../src/lab/check/checker/index.ts';
 import { createRandom, nextInteger, type Random } from '../../../../src/raft/index.ts';
 import { hasLinearization, overlappingCalls, stepOf } from './all-orders.ts';
-import { setTimeline } from './drawn-calls.ts';
+import { setTimeline } from './timeline-calls.ts';
 
 const scenarios: readonly (readonly [title: string, kind: string | null, ...diagram: string[]])[] =
   [

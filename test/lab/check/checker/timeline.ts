@@ -1,7 +1,7 @@
 /** Parses register histories from ASCII timelines. */
 
 import { type History, readJsonlHistory } from '../../../../src/lab/check/checker/index.ts';
-import { parseTimelineCalls } from './drawn-calls.ts';
+import { parseTimelineCalls } from './timeline-calls.ts';
 
 /**
  * Parses an ASCII timeline of `read`, `write` and `cas` operations. Values are JSON without spaces:

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { findRepeatedIds } from '../../../../src/lab/check/checker/index.ts';
-import { idTimeline } from './drawn-calls.ts';
+import { idTimeline } from './timeline-calls.ts';
 
 test('findRepeatedIds reports a duplicate ID with all operations that returned it', () => {
   const ids = idTimeline('|-id a-|  |-id b-|   |-id a-|', '  |-id c-|   |-id a-|');

@@ -15,7 +15,7 @@ import type { EffectView, InputView } from '../../../../src/lab/check/specificat
 import type { NodeView } from '../../../../src/lab/check/specification/view.ts';
 import type { Message } from '../../../../src/raft/index.ts';
 import { deepTest } from '../../../support/tiers.ts';
-import type { Command } from './watched-node.ts';
+import type { Command } from './checked-node.ts';
 import { World, type WorldOptions } from './world.ts';
 
 /** Tampers with the data passed to the specification. Returns null to leave it unchanged. */

@@ -16,7 +16,7 @@ import {
   nextInteger,
   type Random,
 } from '../../../../src/raft/index.ts';
-import { CheckedNode, type Command } from './watched-node.ts';
+import { CheckedNode, type Command } from './checked-node.ts';
 
 /** Copies a message, as serialization would. */
 export function copyOf<T>(message: T & Message<Command>): T {

@@ -25,7 +25,7 @@ const longTimeoutClock: Clock = {
   after: (ms, action) => realClock.after(ms < 5000 ? ms : hangMs, action),
 };
 
-/** A cluster of test/lab/nodes/puppet.ts processes, and a client that controls them. */
+/** A cluster of test/lab/nodes/scripted.ts processes, and a client that controls them. */
 class ScriptedCluster {
   readonly clock = new TimerScope(longTimeoutClock);
   readonly events: NetworkEvent[] = [];
@@ -52,7 +52,7 @@ class ScriptedCluster {
   constructor(nodes: readonly string[]) {
     this.cluster = new Cluster({
       nodes,
-      bin: nodeProgram('puppet'),
+      bin: nodeProgram('scripted'),
       args: ['--colour', 'red'],
       env: { RAFTWRIGHT_RUN: 'this run', SILENT_WHILE: this.silentWhile },
       logDirectory: this.logs,

@@ -90,8 +90,8 @@ test('nodes are named n1 to n5 without --node-count', async () => {
 });
 
 const brokenNodes: [what: string, program: string, flags: string[], args: string[]][] = [
-  ['each node answers from its own map', 'keeper', [], ['own']],
-  ['reads return values that are 100 ms stale', 'keeper', ['--concurrency', '2n'], ['stale']],
+  ['each node answers from its own map', 'central-kv', [], ['own']],
+  ['reads return values that are 100 ms stale', 'central-kv', ['--concurrency', '2n'], ['stale']],
   // A follower learns that a write is committed at least one network delay after the client does.
   [
     'every Raft node serves reads from its local state',
@@ -134,7 +134,7 @@ for (const [mode, pattern] of badLines) {
   deepUnless(mode === 'garbage')(name, async () => {
     const flags = ['--node-count', '2', '--time-limit', '1.5', '--rate', '100'];
     const ended = await runHarnessUntil(
-      nodeProgram('misbehaved'),
+      nodeProgram('protocol-errors'),
       flags,
       [mode],
       detected(pattern),
@@ -155,7 +155,7 @@ deepTest('a reply with an extra field makes the run invalid', async () => {
   ] as const) {
     const flags = ['--node-count', '2', '--time-limit', '1', '--rate', '100'];
     const ended = await runHarnessUntil(
-      nodeProgram('misbehaved'),
+      nodeProgram('protocol-errors'),
       flags,
       [mode],
       detected(pattern),
@@ -167,7 +167,7 @@ deepTest('a reply with an extra field makes the run invalid', async () => {
 
 test('a node that forwards requests to the built-in lin-kv service passes, even if it calls console.log', async () => {
   const flags = ['--node-count', '2', '--time-limit', '2', '--rate', '100'];
-  const ended = await runHarnessUntil(nodeProgram('misbehaved'), flags, ['console']);
+  const ended = await runHarnessUntil(nodeProgram('protocol-errors'), flags, ['console']);
   assert.equal(ended.status, 0, ended.stdout);
   const log = readFileSync(join(resultsOf(ended), 'node-logs', 'n0.log'), 'utf8');
   assert.match(log, /this must not reach the protocol\nnor this/);
@@ -175,7 +175,7 @@ test('a node that forwards requests to the built-in lin-kv service passes, even 
 
 test('a node that exits aborts the run, and its last output is shown', async () => {
   const flags = ['--node-count', '2', '--time-limit', '20', '--rate', '100'];
-  const ended = await runHarnessUntil(nodeProgram('misbehaved'), flags, ['crash']);
+  const ended = await runHarnessUntil(nodeProgram('protocol-errors'), flags, ['crash']);
   assert.equal(ended.status, 255, ended.stdout);
   assert.match(ended.stdout, /node n1 exited unexpectedly: exit status 3/);
   assert.match(ended.stdout, /about to divide by zero/);
@@ -183,7 +183,7 @@ test('a node that exits aborts the run, and its last output is shown', async () 
 
 test('a node that rejects init aborts the run', async () => {
   const ended = await runHarnessUntil(
-    nodeProgram('misbehaved'),
+    nodeProgram('protocol-errors'),
     ['--node-count', '2'],
     ['no-init'],
   );

@@ -35,7 +35,7 @@ deepTest('synced writes survive a kill, and runs share no data', async () => {
   };
   for (let times = 0; times < 2; times++) {
     const ended = await runHarnessUntil(
-      nodeProgram('keeper'),
+      nodeProgram('central-kv'),
       kills,
       ['durable', data],
       isKilledTwice,
@@ -57,7 +57,7 @@ for (const [what, mode] of [
   deepUnless(mode === 'lazy')(name, async () => {
     const data = mkdtempSync(join(store, 'data-'));
     const ended = await runHarnessUntil(
-      nodeProgram('keeper'),
+      nodeProgram('central-kv'),
       kills,
       [mode, data],
       detected(/INVALID/),
@@ -72,7 +72,7 @@ for (const [what, mode] of [
 test('a node that cannot restart aborts the run', async () => {
   const data = mkdtempSync(join(store, 'data-'));
   const isAborted: RunPredicate = ({ status }) => status === 255;
-  const ended = await runHarnessUntil(nodeProgram('keeper'), kills, ['locked', data], isAborted);
+  const ended = await runHarnessUntil(nodeProgram('central-kv'), kills, ['locked', data], isAborted);
   assert.equal(ended.status, 255, ended.stdout);
   assert.match(ended.stdout, /node n0 answered init with .*EEXIST: file already exists/);
 });
@@ -130,7 +130,7 @@ test('three raftwright nodes with default settings survive kills, pauses and par
 test('interrupting a run twice while a node is paused leaves no process behind', async () => {
   const data = mkdtempSync(join(store, 'data-'));
   const child = new Child(raftwright, [
-    ...['test', '--bin', nodeProgram('keeper'), '--store', store, '--rate', '50', '--seed', '4'],
+    ...['test', '--bin', nodeProgram('central-kv'), '--store', store, '--rate', '50', '--seed', '4'],
     ...['--node-count', '3', '--nemesis', 'pause', '--nemesis-interval', '1', '--log-stderr'],
     ...['--', 'durable', data],
   ]);

@@ -23,7 +23,7 @@ test('--message-cost delays reading node output until the CPU cost of earlier me
   let isFree = true;
   const cluster = new Cluster({
     nodes: ['n1'],
-    bin: nodeProgram('puppet'),
+    bin: nodeProgram('scripted'),
     args: [],
     env: {},
     network,

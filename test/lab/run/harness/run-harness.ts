@@ -7,7 +7,7 @@ import { after } from 'node:test';
 import { fileURLToPath } from 'node:url';
 import { type ProcessResult, repositoryFile, run } from '../../../support/process.ts';
 
-export const raftwright: string = programBeside('patient-raftwright');
+export const raftwright: string = programBeside('long-timeout-raftwright');
 export const linKv: string = repositoryFile('bin/lin-kv');
 export const store: string = mkdtempSync(join(tmpdir(), 'raftwright-test-'));
 

@@ -15,7 +15,7 @@ import { linKv } from '../../../../src/maelstrom/workloads/lin-kv.ts';
 import { Registry } from '../../../../src/observe/metrics/registry.ts';
 import { clusterAt } from '../../../../src/observe/pages/cluster/moment.ts';
 import { bucketEndMs } from '../../../../src/observe/samples/sample.ts';
-import { runInProcess } from '../../../cli/run-here.ts';
+import { runInProcess } from '../../../cli/run-in-process.ts';
 import {
   recordedDirectory,
   recordedRun,

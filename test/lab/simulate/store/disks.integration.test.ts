@@ -4,7 +4,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { Guard } from '../../../../src/identity/index.ts';
 import { Scrubber } from '../../../../src/startup/scrubber.ts';
-import { firstViolation, type PlanOverrides, repeat, selfRepairPlan } from './directed.ts';
+import { firstViolation, type PlanOverrides, repeat, selfRepairPlan } from './directed-plans.ts';
 
 const corruptMajorityPlan: PlanOverrides = {
   ...selfRepairPlan,

@@ -6,7 +6,7 @@ import type { StepKind } from '../../../../src/lab/simulate/store/plan.ts';
 import { LeaseTimes } from '../../../../src/store/server/leases/lease-times.ts';
 import { Locks } from '../../../../src/store/server/locks/locks.ts';
 import { type Watch, WatchHub } from '../../../../src/store/server/watches/watch-hub.ts';
-import { firstViolation, repeat } from './directed.ts';
+import { firstViolation, repeat } from './directed-plans.ts';
 
 /** Simulates three members with only these kinds of steps, and returns the first violation. */
 const firstViolationWith = (...kinds: readonly StepKind[]): Promise<string> =>

@@ -12,7 +12,7 @@ import { SteadyClients } from '../../../../src/lab/simulate/store/steady-clients
 import { World } from '../../../../src/lab/simulate/store/world.ts';
 import { RelayingTransport } from '../../../../src/replica/index.ts';
 import { LeaseClock } from '../../../../src/store/server/leases/lease-clock.ts';
-import { directedPlan, firstViolation, type PlanOverrides } from './directed.ts';
+import { directedPlan, firstViolation, type PlanOverrides } from './directed-plans.ts';
 
 /** Three members without faults, connected by identical links. */
 function planWith(link: Partial<Link>, largeValueBytes = 30_000): PlanOverrides {

@@ -1,4 +1,4 @@
-/** Runs the store simulation on more seeds than modes.integration.test.ts, in parallel through the CLI. */
+/** Runs the store simulation on more seeds than coverage.integration.test.ts, in parallel through the CLI. */
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';

@@ -12,7 +12,7 @@ import { allModes } from '../../../../src/lab/simulate/store/world.ts';
 import { Sizes } from '../../../../src/store/mvcc/sizes.ts';
 import { repositoryFile, run } from '../../../support/process.ts';
 import { integrationTest } from '../../../support/tiers.ts';
-import { directedPlan, type PlanOverrides, repeat, selfRepairPlan } from './directed.ts';
+import { directedPlan, type PlanOverrides, repeat, selfRepairPlan } from './directed-plans.ts';
 
 const simulate = (...flags: string[]) =>
   run(repositoryFile('bin/raftwright'), ['simulate', '--store', ...flags]);

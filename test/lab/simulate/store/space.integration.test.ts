@@ -12,7 +12,7 @@ import {
   oneSmallDiskPlan,
   type PlanOverrides,
   repeat,
-} from './directed.ts';
+} from './directed-plans.ts';
 
 const singleMemberPlan: PlanOverrides = { ...fullDiskPlan, initialMembers: 1 };
 

@@ -14,7 +14,7 @@ import { LogDiskMonitor } from '../../../../src/store/server/health/log-disk-mon
 import { StallDetector } from '../../../../src/store/server/health/stall-detector.ts';
 import { Problems } from '../../../../src/store/server/log/problems.ts';
 import { isDeep } from '../../../support/tiers.ts';
-import { firstViolation, type PlanOverrides, repeat } from './directed.ts';
+import { firstViolation, type PlanOverrides, repeat } from './directed-plans.ts';
 
 /** Injects the fault into a three-member cluster, with several timings, and returns the first violation. */
 function firstViolationWith(fault: TransientFault, timings = isDeep ? 10 : 1): Promise<string> {

@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { RetainedHistory } from '../../../../src/store/server/watches/retained-history.ts';
-import { firstViolation, type PlanOverrides } from './directed.ts';
+import { firstViolation, type PlanOverrides } from './directed-plans.ts';
 
 const stalledWatchPlan: PlanOverrides = {
   strandsWatches: true,

@@ -5,7 +5,7 @@ import { test } from 'node:test';
 import { wholeCluster } from '../../../../src/lab/teach/course/cluster/stage.ts';
 import { stages } from '../../../../src/lab/teach/course/stages.ts';
 import { deepTest, deepUnless, isDeep } from '../../../support/tiers.ts';
-import { solutionUpToPage } from './by-the-pages.ts';
+import { solutionUpToPage } from './partial-solution.ts';
 import { shortRaft } from './short-raft.ts';
 import { variants } from './variants.ts';
 import { assertVerdict, verdict } from './verdict.ts';

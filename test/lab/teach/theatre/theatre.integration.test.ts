@@ -408,7 +408,7 @@ deepTest('the theatre finds scenarios by keyword search', { skip }, () =>
     await page.click('dialog .rule');
     await page.until(`!document.querySelector('dialog').open`);
     const title = await page.evaluate(`document.querySelector('#card h2').textContent`);
-    assert.equal(title, readScenario('prevote/bridge-is-not-kept-loyal.txt').rule);
+    assert.equal(title, readScenario('prevote/bridge-node-abandons-leader-without-quorum.txt').rule);
   }),
 );
 

@@ -44,7 +44,7 @@ export const congestion: readonly SeededBug[] = [
     file: 'raft/timing/campaigns.ts',
     find: 'if (state.campaigns > 0 || clusterScaleOf(state) === 1) return;',
     replace: 'if (clusterScaleOf(state) === 1) return;',
-    caughtBy: { rules: 'prevote/many-voters-yield-once' },
+    caughtBy: { rules: 'prevote/large-cluster-grant-resets-timer-once' },
   },
   {
     number: 198,
@@ -66,6 +66,6 @@ export const congestion: readonly SeededBug[] = [
     file: 'raft/timing/pre-vote-probing.ts',
     find: '  state.unansweredPreVotes += missing.length;\n',
     replace: '',
-    caughtBy: { rules: 'timers/unanswered-node-asks-one-voter' },
+    caughtBy: { rules: 'timers/unanswered-pre-votes-go-to-one-voter-at-a-time' },
   },
 ];

@@ -28,7 +28,7 @@ export const durability: readonly SeededBug[] = [
     lastLogTerm: lastTerm(state.log),
   };
   state.outbox.effects.push({ kind: 'send', message: response });`,
-    caughtBy: { rules: 'durability/vote-before-its-answer', simulation: '20' },
+    caughtBy: { rules: 'durability/vote-is-durable-before-it-is-sent', simulation: '20' },
   },
   {
     number: 30,
@@ -48,7 +48,7 @@ export const durability: readonly SeededBug[] = [
     find: 'const isHardStateNew = !matchesHardState(state, durability.handedHardState);',
     replace: `const isHardStateNew =
     last <= durability.submittedIndex && !matchesHardState(state, durability.handedHardState);`,
-    caughtBy: { rules: 'durability/order-of-a-write' },
+    caughtBy: { rules: 'durability/write-order-is-term-truncation-entries' },
   },
   {
     number: 34,
@@ -81,7 +81,7 @@ export const durability: readonly SeededBug[] = [
     file: 'raft/follower.ts',
     find: "result.kind === 'accepted' ? result.matchIndex : asLogIndex(0),",
     replace: 'asLogIndex(0),',
-    caughtBy: { rules: 'durability/entries-before-their-ack', simulation: '20' },
+    caughtBy: { rules: 'durability/entries-are-durable-before-ack', simulation: '20' },
   },
   {
     number: 36,
@@ -94,7 +94,7 @@ export const durability: readonly SeededBug[] = [
   }
 `,
     replace: '',
-    caughtBy: { rules: 'durability/replaced-entries-do-not-count' },
+    caughtBy: { rules: 'durability/stale-write-does-not-make-new-entries-durable' },
   },
   {
     number: 37,

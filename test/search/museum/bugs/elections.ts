@@ -39,7 +39,7 @@ export const elections: readonly SeededBug[] = [
     replace: `if (kind === 'preVoteResponse' || kind === 'voteResponse') {
     return dispatch(state, message, kind);
   }`,
-    caughtBy: { rules: 'elections/late-vote-of-an-old-campaign', exploration: 'elections' },
+    caughtBy: { rules: 'elections/vote-from-older-term-does-not-count', exploration: 'elections' },
   },
   {
     number: 31,
@@ -74,7 +74,7 @@ export const elections: readonly SeededBug[] = [
     replace: `    term: granted ? state.currentTerm : asTerm(message.term - 1),
     round: message.round,
     granted,`,
-    caughtBy: { rules: 'prevote/refusal-carries-the-term', specification: '20' },
+    caughtBy: { rules: 'prevote/rejection-carries-the-term', specification: '20' },
   },
   {
     number: 40,
@@ -105,7 +105,7 @@ export const elections: readonly SeededBug[] = [
   }
 `,
     replace: '',
-    caughtBy: { rules: 'prevote/leader-without-a-quorum-falls-silent' },
+    caughtBy: { rules: 'prevote/leader-without-a-quorum-stops-heartbeats' },
   },
   {
     number: 42,
@@ -115,7 +115,7 @@ export const elections: readonly SeededBug[] = [
     file: 'raft/transfer.ts',
     find: 'if (isTargetRemoved || transfer.ticks >= limit) {',
     replace: 'if (isTargetRemoved) {',
-    caughtBy: { rules: 'transfer/dead-target-is-given-up' },
+    caughtBy: { rules: 'transfer/transfer-to-dead-target-times-out' },
   },
   {
     number: 43,
@@ -125,7 +125,7 @@ export const elections: readonly SeededBug[] = [
     file: 'raft/transfer.ts',
     find: 'if (progress?.matchIndex === lastIndex(state.log)) sendTimeoutNow(state, leader, transfer);',
     replace: 'if (progress !== undefined) sendTimeoutNow(state, leader, transfer);',
-    caughtBy: { rules: 'transfer/slow-target-is-told-when-it-has-everything', specification: '30' },
+    caughtBy: { rules: 'transfer/timeout-now-waits-for-target-to-catch-up', specification: '30' },
   },
   {
     number: 47,
@@ -149,7 +149,7 @@ function addOnce(nodes: NodeId[], node: NodeId): void {
 function addOnce(nodes: NodeId[], node: NodeId): void {
   nodes.push(node);
 }`,
-    caughtBy: { rules: 'elections/votes-are-a-set' },
+    caughtBy: { rules: 'elections/duplicate-vote-counts-once' },
   },
   {
     number: 48,
@@ -186,6 +186,6 @@ function addOnce(nodes: NodeId[], node: NodeId): void {
     (slowest, { roundTrip }) => (roundTrip === null ? slowest : Math.max(slowest ?? 0, roundTrip)),
     Number.isFinite(minTicks) ? minTicks : null,
   );`,
-    caughtBy: { rules: 'timers/quorum-decides' },
+    caughtBy: { rules: 'timers/timeout-follows-quorum-round-trip' },
   },
 ];

@@ -14,7 +14,7 @@ export const membership: readonly SeededBug[] = [
   }
 `,
     replace: '',
-    caughtBy: { rules: 'membership/none-before-an-own-commit' },
+    caughtBy: { rules: 'membership/no-change-before-current-term-commit' },
   },
   {
     number: 8,
@@ -24,7 +24,7 @@ export const membership: readonly SeededBug[] = [
     file: 'raft/membership-change.ts',
     find: 'isJoint(membership) && index <= state.commitIndex && hasCommittedInTerm(state, leader)) {',
     replace: 'isJoint(membership) && hasCommittedInTerm(state, leader)) {',
-    caughtBy: { rules: 'membership/joint-is-left-when-committed' },
+    caughtBy: { rules: 'membership/leader-leaves-joint-config-once-committed' },
   },
   {
     number: 9,
@@ -53,7 +53,7 @@ export const membership: readonly SeededBug[] = [
     find: '(state.votedFor === null || state.votedFor === message.from) &&',
     replace: `(state.votedFor === null || state.votedFor === message.from) &&
     allVoters(membershipInEffect(state)).includes(message.from) &&`,
-    caughtBy: { rules: 'membership/votes-for-a-stranger' },
+    caughtBy: { rules: 'membership/votes-for-non-member-candidate' },
   },
   {
     number: 12,
@@ -63,7 +63,7 @@ export const membership: readonly SeededBug[] = [
     file: 'raft/leadership.ts',
     find: '  if (successor !== null) {',
     replace: '  if (successor !== null && isVoter(membership, state.id)) {',
-    caughtBy: { rules: 'membership/leader-that-leaves-hands-over' },
+    caughtBy: { rules: 'membership/self-removed-leader-transfers-leadership' },
   },
   {
     number: 13,
@@ -79,7 +79,7 @@ export const membership: readonly SeededBug[] = [
   becomeFollower(state, null, 'removed');
 `,
     replace: '',
-    caughtBy: { rules: 'membership/leader-leaves-when-that-is-committed' },
+    caughtBy: { rules: 'membership/leader-leads-until-its-removal-is-committed' },
   },
   {
     number: 15,
@@ -89,7 +89,7 @@ export const membership: readonly SeededBug[] = [
     file: 'raft/durability.ts',
     find: '  state.memberships.splice(0, Number.POSITIVE_INFINITY, membership);\n',
     replace: '',
-    caughtBy: { rules: 'snapshots/membership-in-the-snapshot' },
+    caughtBy: { rules: 'snapshots/installed-snapshot-sets-the-membership' },
   },
   {
     number: 16,

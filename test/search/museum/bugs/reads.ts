@@ -11,7 +11,7 @@ export const reads: readonly SeededBug[] = [
     file: 'raft/reads.ts',
     find: 'index: hasCommittedInTerm(state, leader) ? state.commitIndex : null,',
     replace: 'index: state.commitIndex,',
-    caughtBy: { rules: 'reads/not-before-own-term-commit', simulation: '20' },
+    caughtBy: { rules: 'reads/no-read-before-current-term-commit', simulation: '20' },
   },
   {
     number: 3,
@@ -20,7 +20,7 @@ export const reads: readonly SeededBug[] = [
     file: 'raft/reads.ts',
     find: 'round: leader.round + 1,',
     replace: 'round: leader.round,',
-    caughtBy: { rules: 'reads/one-round-after-arrival', specification: '30' },
+    caughtBy: { rules: 'reads/read-needs-round-started-after-arrival', specification: '30' },
   },
   {
     number: 4,
@@ -29,7 +29,7 @@ export const reads: readonly SeededBug[] = [
     file: 'raft/reads.ts',
     find: 'const isLeaseAllowed = leaseReads && !leader.isLeaseVoid && leader.transfer === null;',
     replace: 'const isLeaseAllowed = leaseReads;',
-    caughtBy: { rules: 'reads/lease-is-void-once-the-target-was-told' },
+    caughtBy: { rules: 'reads/timeout-now-invalidates-the-lease' },
   },
   {
     number: 5,
@@ -57,7 +57,7 @@ export const reads: readonly SeededBug[] = [
     .map((voter) => leader.progress.find(({ peer }) => peer === voter)?.ackedRound ?? next)
     .sort((a, b) => b - a);
   return rounds[Math.floor(voters.length / 2) - 1] ?? next;`,
-    caughtBy: { rules: 'reads/quorum-of-answers', specification: '30' },
+    caughtBy: { rules: 'reads/read-needs-responses-from-a-quorum', specification: '30' },
   },
   {
     number: 120,
@@ -76,7 +76,7 @@ export const reads: readonly SeededBug[] = [
     .concat(requester === null ? [] : [next])
     .sort((a, b) => b - a);
   return rounds[Math.floor(voters.length / 2)] ?? next;`,
-    caughtBy: { rules: 'reads/learners-question-confirms-nothing', specification: '30' },
+    caughtBy: { rules: 'reads/learner-request-does-not-count-towards-quorum', specification: '30' },
   },
   {
     number: 121,
@@ -87,7 +87,7 @@ export const reads: readonly SeededBug[] = [
 `,
     replace: `  if (reads[0]?.sequence === null) state.readSequence++;
 `,
-    caughtBy: { rules: 'reads/answer-serves-no-later-read' },
+    caughtBy: { rules: 'reads/read-index-does-not-cover-later-reads' },
   },
   {
     number: 122,
@@ -98,7 +98,7 @@ export const reads: readonly SeededBug[] = [
     replace: `if (kind === 'preVoteResponse' || kind === 'readIndexRequest') {
     return dispatch(state, message, kind);
   }`,
-    caughtBy: { rules: 'reads/question-of-an-older-term' },
+    caughtBy: { rules: 'reads/read-index-request-from-older-term-is-dropped' },
   },
   {
     number: 123,

@@ -10,7 +10,7 @@ export const regressions: readonly SeededBug[] = [
     file: 'raft/snapshots.ts',
     find: '  if (snapshots.latest !== null && snapshots.latest.index >= index) return;\n',
     replace: '',
-    caughtBy: { rules: 'snapshots/own-older-snapshot-comes-too-late' },
+    caughtBy: { rules: 'snapshots/older-local-snapshot-is-ignored-after-install' },
   },
   {
     number: 52,
@@ -28,7 +28,7 @@ export const regressions: readonly SeededBug[] = [
     file: 'raft/quorum.ts',
     find: '(values[at - 1] ?? 0) < value; at--',
     replace: 'String(values[at - 1] ?? 0) < String(value); at--',
-    caughtBy: { rules: 'commitment/ten-is-more-than-nine' },
+    caughtBy: { rules: 'commitment/indices-are-compared-as-numbers' },
   },
   {
     number: 54,
@@ -38,7 +38,7 @@ export const regressions: readonly SeededBug[] = [
     file: 'raft/follower.ts',
     find: 'matchIndex: minIndex(state.verifiedIndex, state.durability.durableIndex),',
     replace: 'matchIndex: state.verifiedIndex,',
-    caughtBy: { rules: 'durability/heartbeat-is-answered-for-what-is-durable' },
+    caughtBy: { rules: 'durability/heartbeat-acks-only-durable-entries' },
   },
   {
     number: 55,
@@ -126,7 +126,7 @@ export const regressions: readonly SeededBug[] = [
     file: 'raft/durability.ts',
     find: '  capDurableIndex(durability, lastKeptIndex);\n  withdrawAcknowledgements(state, lastKeptIndex);\n',
     replace: '  capDurableIndex(durability, lastKeptIndex);\n',
-    caughtBy: { rules: 'durability/deleted-before-durable-is-not-acknowledged' },
+    caughtBy: { rules: 'durability/entries-truncated-before-sync-are-not-acked' },
   },
   {
     number: 62,
@@ -149,6 +149,6 @@ export const regressions: readonly SeededBug[] = [
     file: 'raft/raft.ts',
     find: 'preVoteRound: firstSequence,',
     replace: 'preVoteRound: 0,',
-    caughtBy: { rules: 'prevote/answer-to-an-earlier-life' },
+    caughtBy: { rules: 'prevote/response-from-before-restart-is-ignored' },
   },
 ];

@@ -12,7 +12,7 @@ export const replication: readonly SeededBug[] = [
     find: 'index <= state.commitIndex || termAt(state.log, index) !== state.currentTerm) return;',
     replace: 'index <= state.commitIndex) return;',
     caughtBy: {
-      rules: 'commitment/older-entries-wait-for-own',
+      rules: 'commitment/older-entries-need-current-term-commit',
       specification: '30',
       exploration: 'figure-8',
     },
@@ -41,7 +41,7 @@ export const replication: readonly SeededBug[] = [
     file: 'raft/follower.ts',
     find: 'message.prevIndex < log.baseIndex || termAt(',
     replace: 'termAt(',
-    caughtBy: { rules: 'snapshots/compacted-prev-is-no-conflict' },
+    caughtBy: { rules: 'snapshots/compacted-prev-index-passes-consistency-check' },
   },
   {
     number: 22,
@@ -53,7 +53,7 @@ export const replication: readonly SeededBug[] = [
   sendWhenDurable(state, {`,
     replace: `  commitTo(state, asLogIndex(Math.min(message.commitIndex, lastIndex(state.log))));
   sendWhenDurable(state, {`,
-    caughtBy: { rules: 'replication/heartbeat-commits-what-is-verified' },
+    caughtBy: { rules: 'replication/heartbeat-commits-only-verified-entries' },
   },
   {
     number: 23,
@@ -74,7 +74,7 @@ export const replication: readonly SeededBug[] = [
     file: 'raft/replication.ts',
     find: '} else if (isAwaited(progress, result.prevIndex, message.round)) {',
     replace: "} else if (progress.mode.kind !== 'snapshot') {",
-    caughtBy: { rules: 'replication/stale-refusal-is-ignored' },
+    caughtBy: { rules: 'replication/stale-rejection-is-ignored' },
   },
   {
     number: 25,
@@ -96,7 +96,7 @@ export const replication: readonly SeededBug[] = [
     for (; at > 0 && (values[at - 1] ?? 0) < value; at--) values[at] = values[at - 1] ?? 0;
 `,
     replace: '\n',
-    caughtBy: { rules: 'commitment/greatest-index-of-a-majority' },
+    caughtBy: { rules: 'commitment/commits-highest-index-on-a-majority' },
   },
   {
     number: 38,
@@ -124,7 +124,7 @@ export const replication: readonly SeededBug[] = [
     prevIndex: asLogIndex(prev?.index ?? 0),
     prevTerm: (prev?.term ?? 0) as typeof state.currentTerm,
 `,
-    caughtBy: { rules: 'snapshots/behind-the-logs-start' },
+    caughtBy: { rules: 'snapshots/follower-behind-compaction-gets-a-snapshot' },
   },
   {
     number: 46,

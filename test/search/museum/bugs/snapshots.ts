@@ -14,7 +14,7 @@ export const snapshots: readonly SeededBug[] = [
     find: `    snapshot.index <= state.commitIndex ||
     (snapshot.index`,
     replace: '    (snapshot.index',
-    caughtBy: { rules: 'snapshots/smaller-snapshot-rewinds-nothing' },
+    caughtBy: { rules: 'snapshots/snapshot-within-commit-index-is-ignored' },
   },
   {
     number: 19,
@@ -23,7 +23,7 @@ export const snapshots: readonly SeededBug[] = [
     file: 'raft/log.ts',
     find: '  log.entries.length = 0;\n',
     replace: '  log.entries.splice(0, index - log.baseIndex);\n',
-    caughtBy: { rules: 'snapshots/conflicting-log-is-dropped-whole' },
+    caughtBy: { rules: 'snapshots/snapshot-replaces-entire-conflicting-log' },
   },
   {
     number: 45,
@@ -33,6 +33,6 @@ export const snapshots: readonly SeededBug[] = [
     file: 'raft/snapshots.ts',
     find: 'const { snapshots, applyingIndex } = state;',
     replace: 'const { snapshots, appliedIndex: applyingIndex } = state;',
-    caughtBy: { rules: 'snapshots/says-where-it-ends' },
+    caughtBy: { rules: 'snapshots/snapshot-records-its-last-index' },
   },
 ];

@@ -14,7 +14,7 @@ export const staleState: readonly SeededBug[] = [
     replace:
       '...new Set([...leader.progress, ...kept]));\n' +
       '  for (const progress of leader.progress) progress.isDeparting ||= ',
-    caughtBy: { rules: 'membership/added-again-before-it-was-told' },
+    caughtBy: { rules: 'membership/immediately-re-added-node-receives-the-log' },
   },
   {
     number: 141,
@@ -181,7 +181,7 @@ export const staleState: readonly SeededBug[] = [
     file: 'raft/snapshots.ts',
     find: 'receiving?.snapshot.index === snapshot.index && receiving.snapshot.term === snapshot.term;',
     replace: 'receiving?.snapshot.term === snapshot.term;',
-    caughtBy: { rules: 'snapshots/replaced-by-one-of-its-term' },
+    caughtBy: { rules: 'snapshots/chunks-of-two-snapshots-are-not-mixed' },
   },
   {
     number: 154,
@@ -203,7 +203,7 @@ export const staleState: readonly SeededBug[] = [
     file: 'raft/snapshots.ts',
     find: ' || mode.offset !== part.offset',
     replace: '',
-    caughtBy: { rules: 'snapshots/late-reading-is-not-sent' },
+    caughtBy: { rules: 'snapshots/duplicate-chunk-read-is-not-sent' },
   },
   {
     number: 156,

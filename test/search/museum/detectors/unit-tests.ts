@@ -36,7 +36,7 @@ function testsOf(
           // A failed test may leave handles that keep the process alive.
           '--test-force-exit',
           ...(isSingleTest ? [`--test-name-pattern=^${escapeRegExp(name)}$`] : []),
-          'dist/test/search/museum/inside/stories.js',
+          'dist/test/search/museum/inside/unit-tests.js',
           ...(isSingleTest
             ? [`${file}.js`]
             : paths.flatMap((testPath) => filesOf(build, testPath))),

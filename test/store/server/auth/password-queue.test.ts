@@ -6,7 +6,7 @@ import { VirtualClock } from '../../../../src/lab/model/time/virtual-clock.ts';
 import { PasswordQueue } from '../../../../src/store/server/auth/password-queue.ts';
 import type { OnStep } from '../../../../src/store/server/passwords/bcrypt.ts';
 import { wait } from '../../../../src/store/server/pauses.ts';
-import { admitClient, clientsOf } from '../net/accounts.ts';
+import { admitClient, clientsOf } from '../net/fake-clients.ts';
 
 const noTimeout = Number.POSITIVE_INFINITY;
 

@@ -13,7 +13,7 @@ import { run } from '../../../support/process.ts';
 import { changesIn, StoreClient, writeSampleData } from '../backups.ts';
 import { Members, post, program } from '../members.ts';
 import { put } from '../operator.ts';
-import { RestorableStore } from '../restorable.ts';
+import { RestorableStore } from '../restorable-store.ts';
 
 const root = mkdtempSync(join(tmpdir(), 'raftwright-scheduled-'));
 after(() => rmSync(root, { recursive: true, maxRetries: 5 }));

@@ -11,7 +11,7 @@ import {
   parseBackupName,
 } from '../../../../src/store/server/backup/names.ts';
 import { BackupDirectory } from '../../../../src/store/server/backup-schedule/backup-directory.ts';
-import { minute, ScheduleFixture } from './scheduled.ts';
+import { minute, ScheduleFixture } from './schedule-fixture.ts';
 
 const year = 365 * 24 * 60 * minute;
 

@@ -43,7 +43,7 @@ import { keyspaceInMemory } from '../../mvcc/in-memory.ts';
 import { countIn, operationOf, putOf } from '../../mvcc/requests.ts';
 import { StoreClient } from '../backups.ts';
 import { Members } from '../members.ts';
-import { admitClient, clientsOf } from '../net/accounts.ts';
+import { admitClient, clientsOf } from '../net/fake-clients.ts';
 import { raiseLevelCommand } from '../raise-level.ts';
 
 const timedOut = 'etcdserver: request timed out';

@@ -19,7 +19,7 @@ import { leaseGrantRequest, leaseRequest } from '../../../../src/store/api/lease
 import { healthCheckResponse } from '../../../../src/store/api/maintenance.ts';
 import { watchCreateRequest, watchRequest } from '../../../../src/store/api/watch.ts';
 import { MemberState } from '../../../../src/store/server/state/member-state.ts';
-import { memberAt, WanCluster, type WanOptions } from '../far-cluster.ts';
+import { memberAt, WanCluster, type WanOptions } from '../wan-cluster.ts';
 
 const empty = new Uint8Array(0);
 const read = rangeRequest.encode({ key: 'key' });

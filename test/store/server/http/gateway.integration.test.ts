@@ -21,7 +21,7 @@ import {
 } from '../../../../src/store/api/watch.ts';
 import { JsonSplitter } from '../../../../src/store/server/http/json-splitter.ts';
 import { Members, post } from '../members.ts';
-import { base64, RawHttpClient } from './wire.ts';
+import { base64, RawHttpClient } from './raw-http-client.ts';
 
 test('the JSON gateway serves every method, and streams watch events', async () => {
   const { ports } = await Members.start(1);

@@ -2,7 +2,7 @@
 
 import { createRandom, nextInteger, type Random } from '../../../../src/raft/random.ts';
 import type { Field, MessageType } from '../../../../src/rpc/protobuf/message-type.ts';
-import { base64 } from './wire.ts';
+import { base64 } from './raw-http-client.ts';
 
 const keys = ['a', 'b', 'ab', '\0', '\xfb\xff\xfe', '\xfb\xef', 'z'];
 

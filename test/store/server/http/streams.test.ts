@@ -13,8 +13,8 @@ import { parseMemberFlags } from '../../../../src/store/server/config/flags.ts';
 import { type HttpOptions, serveHttp } from '../../../../src/store/server/http/http-routes.ts';
 import { listen } from '../../../../src/store/server/net/listener.ts';
 import { FrameReader } from '../../../../src/store/server/net/websocket-frames.ts';
-import { clientsOf } from '../net/accounts.ts';
-import { frame, handshake, RawHttpClient, type Request } from './wire.ts';
+import { clientsOf } from '../net/fake-clients.ts';
+import { frame, handshake, RawHttpClient, type Request } from './raw-http-client.ts';
 
 const pair = (length: number) => keyValue.create({ key: 'k', value: 'v'.repeat(length) });
 

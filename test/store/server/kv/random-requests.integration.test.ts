@@ -28,9 +28,9 @@ import { MemoryDisk } from '../../../persistence/memory-disk.ts';
 import { isDeep } from '../../../support/tiers.ts';
 import { keyspaceInMemory } from '../../mvcc/in-memory.ts';
 import { compareOf, operationOf, putOf, rangeOf, txnOf } from '../../mvcc/requests.ts';
-import { randomOperation, randomRevision } from '../drawn-requests.ts';
+import { randomOperation, randomRevision } from '../random-requests.ts';
 import { MachineInMemory } from '../machine-in-memory.ts';
-import { ModelService } from '../plain-service.ts';
+import { ModelService } from '../model-service.ts';
 import { raiseLevelCommand } from '../raise-level.ts';
 
 const types = {

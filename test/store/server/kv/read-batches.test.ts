@@ -6,7 +6,7 @@ import { setImmediate } from 'node:timers/promises';
 import { realLoop } from '../../../../src/replica/event-loop.ts';
 import { ReadBatches } from '../../../../src/store/server/kv/read-batches.ts';
 import type { RequestContext } from '../../../../src/store/server/member/member.ts';
-import { admitClient } from '../net/accounts.ts';
+import { admitClient } from '../net/fake-clients.ts';
 
 function setUp() {
   const queries: (RequestContext & { readonly confirm: () => void })[] = [];

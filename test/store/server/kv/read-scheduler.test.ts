@@ -8,7 +8,7 @@ import type { UnaryCall } from '../../../../src/rpc/grpc/server.ts';
 import type { Steps } from '../../../../src/store/mvcc/steps.ts';
 import { ReadScheduler, type ReadSlot } from '../../../../src/store/server/kv/read-scheduler.ts';
 import { defaultThresholds } from '../../../../src/store/tuning/thresholds.ts';
-import { admitClient, clientsOf } from '../net/accounts.ts';
+import { admitClient, clientsOf } from '../net/fake-clients.ts';
 
 const tooMany = 'etcdserver: too many requests';
 

@@ -22,7 +22,7 @@ import {
   watchCreateRequest,
 } from '../../../../src/store/api/watch.ts';
 import { type Route, routes } from '../../../../src/store/server/http/gateway-routes.ts';
-import { ModelKeyspace } from '../../mvcc/plain-keyspace.ts';
+import { ModelKeyspace } from '../../mvcc/model-keyspace.ts';
 import { putOf } from '../../mvcc/requests.ts';
 import { Members, post } from '../members.ts';
 

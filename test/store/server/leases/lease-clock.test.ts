@@ -13,7 +13,7 @@ import { leaseExpiry } from '../../../../src/store/server/machine/lease-expiry.t
 import { StoreMachine } from '../../../../src/store/server/machine/store-machine.ts';
 import { wait } from '../../../../src/store/server/pauses.ts';
 import { defaultThresholds } from '../../../../src/store/tuning/thresholds.ts';
-import { countRetained } from '../../../support/retained.ts';
+import { countRetained } from '../../../support/garbage-collection.ts';
 import { keyspaceInMemory } from '../../mvcc/in-memory.ts';
 import { countIn, putOf } from '../../mvcc/requests.ts';
 

@@ -21,7 +21,7 @@ import {
 import type { Certificates } from '../../../../src/store/server/tls/certificates.ts';
 import { generateSelfSigned } from '../../../../src/store/server/tls/self-signed.ts';
 import { hangMs } from '../../../support/process.ts';
-import { clientsOf } from './accounts.ts';
+import { clientsOf } from './fake-clients.ts';
 
 const directory = mkdtempSync(join(tmpdir(), 'sockets-'));
 after(() => rmSync(directory, { recursive: true }));

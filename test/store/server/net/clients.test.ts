@@ -6,7 +6,7 @@ import { VirtualClock } from '../../../../src/lab/model/time/virtual-clock.ts';
 import { guaranteedBytes, type MemoryShare } from '../../../../src/rpc/memory-shares.ts';
 import type { Problem } from '../../../../src/store/server/log/problems.ts';
 import type { Client } from '../../../../src/store/server/net/client.ts';
-import { type ClientsSetup, clientsOf, FakeSocket, quietConnection } from './accounts.ts';
+import { type ClientsSetup, clientsOf, FakeSocket, quietConnection } from './fake-clients.ts';
 
 const mebibyte = 2 ** 20;
 

@@ -8,7 +8,7 @@ import { parseMemberFlags } from '../../../../src/store/server/config/flags.ts';
 import { Clients } from '../../../../src/store/server/net/clients.ts';
 import { type ListenerOptions, listen } from '../../../../src/store/server/net/listener.ts';
 import { hangMs } from '../../../support/process.ts';
-import { clientsOf, FakeSocket, quietConnection } from './accounts.ts';
+import { clientsOf, FakeSocket, quietConnection } from './fake-clients.ts';
 
 const parse = (...args: string[]) => parseMemberFlags(args, {});
 

@@ -7,7 +7,7 @@ import { test } from 'node:test';
 import { GrpcClient } from '../../../../src/rpc/grpc/client.ts';
 import type { Method } from '../../../../src/rpc/grpc/server.ts';
 import { listen } from '../../../../src/store/server/net/listener.ts';
-import { clientsOf } from './accounts.ts';
+import { clientsOf } from './fake-clients.ts';
 
 // This test runs first, because the timers of earlier tests could not be cancelled.
 test('the listener times out an HTTP request that is never completed', {

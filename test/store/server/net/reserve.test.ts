@@ -4,7 +4,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { VirtualClock } from '../../../../src/lab/model/time/virtual-clock.ts';
 import type { ListenerKind } from '../../../../src/store/server/net/client.ts';
-import { admitClient, clientsOf, FakeSocket } from './accounts.ts';
+import { admitClient, clientsOf, FakeSocket } from './fake-clients.ts';
 
 /** Creates a connection registry whose only regular connection is taken by a client with an open call. */
 function setUp() {

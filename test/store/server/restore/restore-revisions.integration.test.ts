@@ -18,7 +18,7 @@ import { Child, hangMs, repositoryFile } from '../../../support/process.ts';
 import { keyspaceInMemory } from '../../mvcc/in-memory.ts';
 import { changesIn, StoreClient } from '../backups.ts';
 import { Members, post } from '../members.ts';
-import { RestorableStore } from '../restorable.ts';
+import { RestorableStore } from '../restorable-store.ts';
 
 const finishRestoreCommand = (revision: number): Uint8Array =>
   commandOf(commandKinds.finishRestore, finishRestoreRequest.encode({ revision }));

@@ -15,7 +15,7 @@ import {
   txnRequest,
 } from '../../../../src/store/api/kv.ts';
 import { leaseGrantRequest, leaseRequest } from '../../../../src/store/api/lease.ts';
-import { memberAt, WanCluster } from '../far-cluster.ts';
+import { memberAt, WanCluster } from '../wan-cluster.ts';
 import { Load, noSpace } from './load.ts';
 
 /** The default size thresholds, scaled down by about 64. */

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { Machine } from '../../../../src/lab/simulate/store/machine.ts';
 import { putRequest, rangeRequest, rangeResponse } from '../../../../src/store/api/kv.ts';
-import { memberAt, WanCluster } from '../far-cluster.ts';
+import { memberAt, WanCluster } from '../wan-cluster.ts';
 
 async function startCluster(size: number) {
   const thresholds = { segmentBytes: 50_000, leastFileBytes: 1000, reserveBytes: 50_000 };

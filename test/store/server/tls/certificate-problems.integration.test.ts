@@ -8,7 +8,7 @@ import { after, test } from 'node:test';
 import { parseMemberFlags } from '../../../../src/store/server/config/flags.ts';
 import { checkMemberCertificates } from '../../../../src/store/server/start/key-material.ts';
 import { cases, type TestChain } from '../../x509/chains.ts';
-import { curve, has, issueCa, leaf, pemOf, revoke } from '../../x509/issuing.ts';
+import { curve, has, issueCa, leaf, pemOf, revoke } from '../../x509/issue-certificates.ts';
 import { flagsOf, type Side } from './settings.ts';
 
 const directory = mkdtempSync(join(tmpdir(), 'raftwright-judge-'));

@@ -28,7 +28,7 @@ import {
   until,
 } from '../../../transport/tcp-helpers.ts';
 import { type Certificate, TestCa } from '../../client/certificates.ts';
-import { issueCa, pemOf } from '../../x509/issuing.ts';
+import { issueCa, pemOf } from '../../x509/issue-certificates.ts';
 import { recordProblems } from '../log/recorded-problems.ts';
 import { filesOf, flagsOf } from './settings.ts';
 

@@ -16,7 +16,7 @@ import type {
 } from '../../../../../src/lab/check/checker/transactions/models.ts';
 import { isDeep } from '../../../../support/tiers.ts';
 import { seeded } from '../random.ts';
-import { randomHistory } from './drawn-histories.ts';
+import { randomHistory } from './random-histories.ts';
 import { hasOrderOfVersions, type Order, type Rule } from './version-orders.ts';
 
 const seeds = Number(process.env['CHECKER_SEEDS'] ?? (isDeep ? 1000 : 400));

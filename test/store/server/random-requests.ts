@@ -8,7 +8,7 @@ import type {
   RangeRequest,
 } from '../../../src/store/mvcc/requests.ts';
 import { compareOf, operationOf, putOf, rangeOf } from '../mvcc/requests.ts';
-import { compareFields, type ModelService } from './plain-service.ts';
+import { compareFields, type ModelService } from './model-service.ts';
 
 const keys = ['a', 'a\0', 'a\0b', 'a\xff', 'b', 'ba', '\0', '\xff\xff'];
 

@@ -11,7 +11,7 @@ import {
   type PlanOverrides,
   repeat,
   selfRepairPlan,
-} from './directed.ts';
+} from './directed-plans.ts';
 
 /** Rare coverage points, each with a plan that reaches it. Add an entry if the random seeds below miss a point. */
 const rareCoveragePoints: readonly (readonly [readonly CoveragePoint[], PlanOverrides])[] = [

@@ -12,7 +12,7 @@ import {
   readBug,
   saveBug,
   withOverrides,
-} from './wrong-store.ts';
+} from './buggy-store.ts';
 
 /** Concatenates all chunks since the last complete snapshot, ignoring their offsets. */
 function concatenateChunks(startsNewSnapshot: (chunk: Chunk, before: Chunk | null) => boolean) {

@@ -6,7 +6,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { type Store, startStore } from '../../../src/store/embedded/index.ts';
-import { firstFileEndingIn, flipBit } from '../../library/damaged-site.ts';
+import { firstFileEndingIn, flipBit } from '../../library/tcp-cluster.ts';
 import { hangMs } from '../../support/process.ts';
 import { freeAddresses, until } from '../../transport/tcp-helpers.ts';
 

@@ -16,7 +16,7 @@ import {
   flipBit,
   longTimeout,
   TcpCluster,
-} from './damaged-site.ts';
+} from './tcp-cluster.ts';
 import { DurableCluster } from './durable-cluster.ts';
 
 type SumTcpCluster = TcpCluster<number, 'sum' | 'nonsense', number, number>;

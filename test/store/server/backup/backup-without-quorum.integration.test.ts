@@ -12,7 +12,7 @@ import { watchCreateRequest, watchRequest } from '../../../../src/store/api/watc
 import { run } from '../../../support/process.ts';
 import { changesIn } from '../backups.ts';
 import { post, program } from '../members.ts';
-import { RestorableStore, root } from '../restorable.ts';
+import { RestorableStore, root } from '../restorable-store.ts';
 
 const directory = mkdtempSync(join(tmpdir(), 'raftwright-alone-'));
 after(() => rmSync(directory, { recursive: true }));

@@ -7,7 +7,7 @@ import { revisionAt } from '../../../../src/store/server/machine/restored-revisi
 import { whyClockIsBehind } from '../../../../src/store/server/member/clock-behind.ts';
 import { run } from '../../../support/process.ts';
 import { program } from '../members.ts';
-import { RestorableStore } from '../restorable.ts';
+import { RestorableStore } from '../restorable-store.ts';
 
 /** Sets a process's clock to a past date whose clock-based revision is still above the revisions of a new store. */
 const clockBehind = {

@@ -1,7 +1,7 @@
 #!/usr/bin/env node
 /** `bin/raftwright` with a longer startup timeout for nodes. */
 
-import './patient-client.ts';
+import './long-startup-timeout.ts';
 import { main } from '../../../../src/main.ts';
 
 process.exitCode = await main(process.argv.slice(2));

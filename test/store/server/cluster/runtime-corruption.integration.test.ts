@@ -10,7 +10,7 @@ import { freePorts } from '../../../../src/lab/run/harness/free-ports.ts';
 import { parseMemberFlags } from '../../../../src/store/server/config/flags.ts';
 import { type RunningMember, serve } from '../../../../src/store/server/serve.ts';
 import type { Network } from '../../../../src/transport/index.ts';
-import { flipBit } from '../../../library/damaged-site.ts';
+import { flipBit } from '../../../library/tcp-cluster.ts';
 import { post } from '../members.ts';
 import { keysAt, put, untilVoters } from '../operator.ts';
 

@@ -12,7 +12,7 @@ import {
 } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { flipBit } from '../../../library/damaged-site.ts';
+import { flipBit } from '../../../library/tcp-cluster.ts';
 import { run } from '../../../support/process.ts';
 import { Members, program } from '../members.ts';
 import { headerAt, keysAt, put, untilVoters } from '../operator.ts';

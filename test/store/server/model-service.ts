@@ -22,7 +22,7 @@ import {
   ModelKeyspace,
   type ModelState,
   pairsIn,
-} from '../mvcc/plain-keyspace.ts';
+} from '../mvcc/model-keyspace.ts';
 import type { TextPut } from '../mvcc/requests.ts';
 
 /** Indexed by the API's enum values. */

@@ -6,7 +6,7 @@ import { type TestContext, test } from 'node:test';
 import type { MachineEngine } from '../../src/lsm/index.ts';
 import { type Disk, nodeDisk } from '../../src/persistence/index.ts';
 import { until } from '../transport/tcp-helpers.ts';
-import { filesEndingIn, flipBit, longTimeout, TcpCluster } from './damaged-site.ts';
+import { filesEndingIn, flipBit, longTimeout, TcpCluster } from './tcp-cluster.ts';
 import { Words } from './words.ts';
 
 const value = (at: number): string => `value ${at}`.padEnd(200);

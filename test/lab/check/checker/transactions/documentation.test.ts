@@ -9,7 +9,7 @@ import {
   ruledOutBy,
 } from '../../../../../src/lab/check/checker/transactions/models.ts';
 import { repositoryFile } from '../../../../support/process.ts';
-import { everyOrderReport, exampleReports } from './page-examples.ts';
+import { everyOrderReport, exampleReports } from './report-examples.ts';
 
 const page = readFileSync(repositoryFile('docs/testing/transactions.md'), 'utf8');
 const examples = readFileSync(

@@ -9,7 +9,7 @@ import { LocalNetwork, OperationError, TcpNetwork } from '../../src/library/inde
 import { StoreRefusal } from '../../src/persistence/index.ts';
 import { sleep, until } from '../transport/tcp-helpers.ts';
 import { Sum, type SumOptions } from './cluster.ts';
-import { firstFileEndingIn, flipBit, longTimeout, TcpCluster } from './damaged-site.ts';
+import { firstFileEndingIn, flipBit, longTimeout, TcpCluster } from './tcp-cluster.ts';
 
 const rejoining = { rejoinAs: 'voter' } as const;
 

@@ -11,7 +11,7 @@ import { hangMs } from '../../../support/process.ts';
 import { needsEtcd, startEtcd } from '../../client/stores.ts';
 import { Members } from '../members.ts';
 import { RandomJson } from './random-json.ts';
-import { base64, frame, handshake, RawHttpClient, type Request } from './wire.ts';
+import { base64, frame, handshake, RawHttpClient, type Request } from './raw-http-client.ts';
 
 interface TestRequest extends Request {
   /** The client disconnects after the message that contains this. */

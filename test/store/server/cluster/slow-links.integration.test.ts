@@ -9,7 +9,7 @@ import { type Machine, peerUrlOf } from '../../../../src/lab/simulate/store/mach
 import { putRequest, putResponse } from '../../../../src/store/api/kv.ts';
 import * as api from '../../../../src/store/api/maintenance.ts';
 import { Isolation } from '../../../../src/store/server/member/isolation.ts';
-import { memberAt, WanCluster } from '../far-cluster.ts';
+import { memberAt, WanCluster } from '../wan-cluster.ts';
 
 const badLink = () => ({ roundTripMs: 600, bitsPerSecond: 1e6, loss: 0.02 });
 const timerFlags = ['--heartbeat-interval=500', '--election-timeout=5000'];

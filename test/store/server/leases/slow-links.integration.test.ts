@@ -6,7 +6,7 @@ import type { Machine } from '../../../../src/lab/simulate/store/machine.ts';
 import { lockRequest, lockResponse } from '../../../../src/store/api/concurrency.ts';
 import { putRequest, putResponse } from '../../../../src/store/api/kv.ts';
 import * as api from '../../../../src/store/api/lease.ts';
-import { memberAt, WanCluster } from '../far-cluster.ts';
+import { memberAt, WanCluster } from '../wan-cluster.ts';
 
 const keepAlive = 'Lease/LeaseKeepAlive';
 

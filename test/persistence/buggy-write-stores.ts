@@ -12,7 +12,7 @@ import {
   utf8,
   withOverrides,
   writeBug,
-} from './wrong-store.ts';
+} from './buggy-store.ts';
 
 const writeBugs: readonly BuggyMemoryStore[] = [
   hardStateBug('loses the vote', ({ currentTerm }) => ({ currentTerm, votedFor: null })),

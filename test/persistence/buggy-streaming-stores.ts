@@ -1,7 +1,7 @@
 /** A memory store with streaming snapshots, and variants of it with seeded bugs. */
 
 import type { LogStore, MemoryStore, OpenSnapshot } from '../../src/persistence/index.ts';
-import { type BuggyMemoryStore, withOverrides } from './wrong-store.ts';
+import { type BuggyMemoryStore, withOverrides } from './buggy-store.ts';
 
 function openSnapshot(data: Uint8Array): OpenSnapshot {
   return {

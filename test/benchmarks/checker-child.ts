@@ -1,8 +1,8 @@
 /** Checks histories of one class in a separate process, to measure its memory. */
 
 import { checkHistory, readJsonlHistory, type Verdict } from '../../src/lab/check/checker/index.ts';
-import { wingGongSearch } from '../lab/check/checker/wing-gong-search.ts';
 import { type SimulatedHistoryOptions, simulatedHistory } from '../lab/check/checker/simulated.ts';
+import { wingGongSearch } from '../lab/check/checker/wing-gong-search.ts';
 
 export interface Task {
   readonly by: 'checker' | 'plain search';

@@ -305,9 +305,7 @@ class StreamingMachine {
   }
 }
 
-async function startStreamingNode(
-  overrides: object = {},
-): Promise<{
+async function startStreamingNode(overrides: object = {}): Promise<{
   readonly node: RaftNode<number, unknown, number>;
   readonly machine: StreamingMachine;
 }> {

@@ -10,6 +10,7 @@ import { realClock } from '../../src/replica/index.ts';
 import { repositoryFile } from '../support/process.ts';
 import { freeAddresses, sleep, until } from '../transport/tcp-helpers.ts';
 import { advanceUntilSettled, Sum, type SumOptions } from './cluster.ts';
+import { DurableCluster } from './durable-cluster.ts';
 import {
   filesEndingIn,
   firstFileEndingIn,
@@ -17,7 +18,6 @@ import {
   longTimeout,
   TcpCluster,
 } from './tcp-cluster.ts';
-import { DurableCluster } from './durable-cluster.ts';
 
 type SumTcpCluster = TcpCluster<number, 'sum' | 'nonsense', number, number>;
 

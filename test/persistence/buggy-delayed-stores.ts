@@ -2,8 +2,8 @@
 
 import { partsOf } from '../../src/persistence/stored-contents.ts';
 import type { SnapshotMeta } from '../../src/raft/index.ts';
-import { DelayedStore, type Medium } from './delayed-store.ts';
 import type { Done, Read, Write } from './buggy-store.ts';
+import { DelayedStore, type Medium } from './delayed-store.ts';
 
 function delayedStoreBug(
   defect: string,

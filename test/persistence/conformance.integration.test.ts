@@ -11,11 +11,11 @@ import {
   type StoreRule,
   storeConformance,
 } from '../../src/persistence/index.ts';
-import { delayedHarness } from './delayed-store.ts';
 import { buggyDelayedStores } from './buggy-delayed-stores.ts';
-import { buggyStreamingStores, withStreamingSnapshots } from './buggy-streaming-stores.ts';
 import { buggySnapshotStores } from './buggy-snapshot-stores.ts';
+import { buggyStreamingStores, withStreamingSnapshots } from './buggy-streaming-stores.ts';
 import { buggyWriteStores } from './buggy-write-stores.ts';
+import { delayedHarness } from './delayed-store.ts';
 
 /** A harness whose medium is the store itself, so a crash loses nothing. */
 function inMemoryHarness(store: LogStore<string>): StoreHarness {

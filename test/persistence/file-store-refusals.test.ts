@@ -12,8 +12,8 @@ import type { FileStoreOptions } from '../../src/persistence/open-store.ts';
 import { planRepair } from '../../src/persistence/repair-plan.ts';
 import { createRandom } from '../../src/raft/index.ts';
 import { MemoryDisk } from './memory-disk.ts';
-import { textFormat } from './text-commands.ts';
 import { RecordingWriter, storeOn as storeInMemory } from './recording-writer.ts';
+import { textFormat } from './text-commands.ts';
 
 const faults = { diskMs: 0, diskFailure: 0, syncFailure: 0, lostWrites: 1, looseSectors: 0 };
 

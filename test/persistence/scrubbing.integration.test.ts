@@ -4,9 +4,9 @@ import { setImmediate } from 'node:timers/promises';
 import type { FileStore } from '../../src/persistence/index.ts';
 import { asLogIndex } from '../../src/raft/index.ts';
 import { MemoryDisk } from './memory-disk.ts';
+import { entry, metaAt, storeOn } from './recording-writer.ts';
 import { corruptionsOf, runScrub, systemError } from './scrub-helpers.ts';
 import { persist } from './text-commands.ts';
-import { entry, metaAt, storeOn } from './recording-writer.ts';
 
 /** A disk whose open files see later writes, and whose reads all pass through `read`. */
 const diskWithoutReadHandles = (): MemoryDisk =>

@@ -7,8 +7,8 @@ import { damageOf } from '../../src/persistence/file-damage.ts';
 import { repairStore } from '../../src/persistence/repair.ts';
 import { planRepair } from '../../src/persistence/repair-plan.ts';
 import { MemoryDisk } from './memory-disk.ts';
-import { systemError } from './scrub-helpers.ts';
 import { RecordingWriter, storeOn, vote } from './recording-writer.ts';
+import { systemError } from './scrub-helpers.ts';
 
 async function writeStore(): Promise<MemoryDisk> {
   const disk = new MemoryDisk();

@@ -4,8 +4,8 @@ import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
 import { freePorts } from '../../../src/lab/run/harness/free-ports.ts';
 import { connect, type StoreClient } from '../../../src/store/client/index.ts';
-import { TcpProxy } from '../../store/client/tcp-proxy.ts';
 import { testWithBothStores } from '../../store/client/stores.ts';
+import { TcpProxy } from '../../store/client/tcp-proxy.ts';
 import { Child, hangMs } from '../../support/process.ts';
 import { codeOf, compileAll } from './page-code.ts';
 

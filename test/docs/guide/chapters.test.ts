@@ -3,8 +3,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { readGuide } from './chapter.ts';
-import { structureProblems } from './structure.ts';
 import { brokenReferences } from './references.ts';
+import { structureProblems } from './structure.ts';
 
 const pages = readGuide();
 const guide = pages.filter(({ path }) => /\/(README|\d\d-)/.test(path));

@@ -5,13 +5,13 @@ import { test } from 'node:test';
 import { seededBugs } from '../../search/museum/bugs/index.ts';
 import { blocksOf } from './blocks.ts';
 import type { Chapter } from './chapter.ts';
-import { runnerWith } from './mutant-runner.ts';
 import { definitionOf, findDefinition } from './definition.ts';
-import { diffOf, seededBugOf } from './seeded-bugs.ts';
-import { structureProblems } from './structure.ts';
 import { takeExcerpt } from './excerpt.ts';
+import { runnerWith } from './mutant-runner.ts';
 import { brokenReferences } from './references.ts';
 import { regenerate } from './regenerate.ts';
+import { diffOf, seededBugOf } from './seeded-bugs.ts';
+import { structureProblems } from './structure.ts';
 import { fold } from './wrap.ts';
 
 /** Runs the generator on a chapter with a single block, and returns that block's new contents. */

@@ -7,9 +7,9 @@ import type { Chapter } from './chapter.ts';
 import { Shell } from './commands.ts';
 import { compare } from './comparison.ts';
 import { definitionOf } from './definition.ts';
-import { detectionsOf, diffOf, seededBugOf } from './seeded-bugs.ts';
 import { takeExcerpt } from './excerpt.ts';
 import { type Bug, playScript } from './scripts.ts';
+import { detectionsOf, diffOf, seededBugOf } from './seeded-bugs.ts';
 import { fold } from './wrap.ts';
 
 type Lines = readonly string[];

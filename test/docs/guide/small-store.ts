@@ -6,8 +6,8 @@
 
 import { FileStore } from '../../../src/persistence/file-store.ts';
 import { nodeDisk } from '../../../src/persistence/node-disk.ts';
-import { persist, textFormat } from '../../persistence/text-commands.ts';
 import { entry, vote } from '../../persistence/recording-writer.ts';
+import { persist, textFormat } from '../../persistence/text-commands.ts';
 
 const [directory] = process.argv.slice(2);
 if (directory === undefined)

@@ -12,8 +12,8 @@ import {
 } from '../../../src/store/client/index.ts';
 import { hangMs } from '../../support/process.ts';
 import { Members } from '../server/members.ts';
-import { TcpProxy } from './tcp-proxy.ts';
 import { testWithBothStores } from './stores.ts';
+import { TcpProxy } from './tcp-proxy.ts';
 
 type Client = StoreClient<string>;
 

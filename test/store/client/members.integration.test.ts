@@ -10,8 +10,8 @@ import { connect, type StoreClient } from '../../../src/store/client/index.ts';
 import { startCluster, startStore } from '../../../src/store/embedded/index.ts';
 import { hangMs } from '../../support/process.ts';
 import { Members } from '../server/members.ts';
-import { TcpProxy } from './tcp-proxy.ts';
 import { needsEtcd, startEtcd } from './stores.ts';
+import { TcpProxy } from './tcp-proxy.ts';
 
 const longTimeout = { timeoutMs: hangMs };
 

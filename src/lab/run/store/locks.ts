@@ -24,7 +24,7 @@ const name = 'lock';
  * The range of lease TTLs. It is wide enough that a waiting client's lease can expire before that of the client ahead
  * of it.
  */
-const leaseTtlSeconds = { least: 2, most: 5 };
+const leaseTtlSeconds = { min: 2, max: 5 };
 /** The maximum time for which a client holds the lock, or waits before it locks again, in milliseconds. */
 const maxPauseMs = 500;
 
@@ -58,7 +58,7 @@ export class LockTest {
    */
   async #contend(endpoint: string): Promise<void> {
     const sentMs = this.#clock.now();
-    const { least: min, most: max } = leaseTtlSeconds;
+    const { min, max } = leaseTtlSeconds;
     const ttlSeconds = nextInteger(this.#random, min, max + 1);
     const lease = await grant(endpoint, ttlSeconds);
     const { key, revision } = await lock(endpoint, name, lease);

@@ -71,7 +71,7 @@ const watcherCount = 4;
  * The range of lease TTLs. It includes long TTLs, because only a long lease reveals whether an election makes it expire
  * early.
  */
-const leaseTtlSeconds = { least: 2, most: 12 };
+const leaseTtlSeconds = { min: 2, max: 12 };
 const maxRenewedSeconds = 8;
 /** The longest time between two new leases, in milliseconds. */
 const maxBetweenLeasesMs = 1000;
@@ -300,7 +300,7 @@ class StoreTest {
     );
     while (limit.leftMs > 0) {
       const renewedMs = 1000 * nextInteger(random, 0, maxRenewedSeconds + 1);
-      const { least: min, most: max } = leaseTtlSeconds;
+      const { min, max } = leaseTtlSeconds;
       // Limit the TTL, so that no lease outlasts the test by much.
       const leftSeconds = Math.floor(limit.leftMs / 1000 + timeLimitSeconds / 8);
       const maxTtlSeconds =

@@ -97,7 +97,7 @@ export class PeerDiscovery {
   }
 
   /**
-   * Builds a value for `#answered`. It includes the member's rejoin count, so that a rejoin invalidates older
+   * Builds a value for `#confirmedAddresses`. It includes the member's rejoin count, so that a rejoin invalidates older
    * responses.
    */
   #keyOf(node: string, stored: string): string {

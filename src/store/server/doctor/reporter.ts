@@ -45,7 +45,7 @@ export interface ReporterOptions {
  * Progress is measured against an earlier Raft status sample. The sample's age follows the peer timeout, within these
  * bounds.
  */
-const sampleAgeSeconds = { least: 3, most: 30 };
+const sampleAgeSeconds = { min: 3, max: 30 };
 
 /** The maximum number of problems of one kind in a report. Untrusted clients can cause many. */
 const maxProblemsPerKind = 10;
@@ -68,7 +68,7 @@ export class Reporter {
     this.#compaction = { revision: 0, atMs: clock.now() };
     clock.every(1000, () => {
       const sampleCount = this.#samples.push(member.replica.status());
-      if (sampleCount > sampleAgeSeconds.most + 1) this.#samples.shift();
+      if (sampleCount > sampleAgeSeconds.max + 1) this.#samples.shift();
       const revision = member.machine.keys.compactRevision;
       if (revision !== this.#compaction.revision)
         this.#compaction = { revision, atMs: clock.now() };
@@ -87,7 +87,7 @@ export class Reporter {
     const { keys, size, access } = member.machine;
     const status = member.replica.status();
     const { currentTerm: term, commitIndex, appliedIndex } = status;
-    const { least: min, most: max } = sampleAgeSeconds;
+    const { min, max } = sampleAgeSeconds;
     const seconds = Math.min(Math.max(min, Math.ceil(this.responseTimeoutMs / 1000) + 1), max);
     const earlier = this.#samples.at(-seconds - 1);
     return {

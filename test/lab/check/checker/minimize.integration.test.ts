@@ -14,9 +14,9 @@ import {
   readJsonlHistory,
   showOperation,
 } from '../../../../src/lab/check/checker/index.ts';
-import { wingGongSearch } from './wing-gong-search.ts';
 import { randomHistory, seeded } from './random.ts';
 import { timeline } from './timeline.ts';
+import { wingGongSearch } from './wing-gong-search.ts';
 
 type Invalid = Extract<KeyResult, { verdict: 'invalid' }>;
 

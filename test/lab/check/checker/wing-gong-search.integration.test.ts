@@ -3,9 +3,9 @@ import { test } from 'node:test';
 import { checkHistory, readJsonlHistory } from '../../../../src/lab/check/checker/index.ts';
 import { isDeep } from '../../../support/tiers.ts';
 import { isLinearizable } from './oracle.ts';
-import { wingGongSearch } from './wing-gong-search.ts';
 import { randomHistory } from './random.ts';
 import { type InjectedAnomaly, simulatedHistory } from './simulated.ts';
+import { wingGongSearch } from './wing-gong-search.ts';
 
 const never = (): boolean => false;
 

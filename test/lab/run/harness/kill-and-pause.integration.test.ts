@@ -72,7 +72,12 @@ for (const [what, mode] of [
 test('a node that cannot restart aborts the run', async () => {
   const data = mkdtempSync(join(store, 'data-'));
   const isAborted: RunPredicate = ({ status }) => status === 255;
-  const ended = await runHarnessUntil(nodeProgram('central-kv'), kills, ['locked', data], isAborted);
+  const ended = await runHarnessUntil(
+    nodeProgram('central-kv'),
+    kills,
+    ['locked', data],
+    isAborted,
+  );
   assert.equal(ended.status, 255, ended.stdout);
   assert.match(ended.stdout, /node n0 answered init with .*EEXIST: file already exists/);
 });
@@ -130,7 +135,17 @@ test('three raftwright nodes with default settings survive kills, pauses and par
 test('interrupting a run twice while a node is paused leaves no process behind', async () => {
   const data = mkdtempSync(join(store, 'data-'));
   const child = new Child(raftwright, [
-    ...['test', '--bin', nodeProgram('central-kv'), '--store', store, '--rate', '50', '--seed', '4'],
+    ...[
+      'test',
+      '--bin',
+      nodeProgram('central-kv'),
+      '--store',
+      store,
+      '--rate',
+      '50',
+      '--seed',
+      '4',
+    ],
     ...['--node-count', '3', '--nemesis', 'pause', '--nemesis-interval', '1', '--log-stderr'],
     ...['--', 'durable', data],
   ]);

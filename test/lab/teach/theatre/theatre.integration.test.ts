@@ -408,7 +408,10 @@ deepTest('the theatre finds scenarios by keyword search', { skip }, () =>
     await page.click('dialog .rule');
     await page.until(`!document.querySelector('dialog').open`);
     const title = await page.evaluate(`document.querySelector('#card h2').textContent`);
-    assert.equal(title, readScenario('prevote/bridge-node-abandons-leader-without-quorum.txt').rule);
+    assert.equal(
+      title,
+      readScenario('prevote/bridge-node-abandons-leader-without-quorum.txt').rule,
+    );
   }),
 );
 

@@ -28,10 +28,10 @@ import { MemoryDisk } from '../../../persistence/memory-disk.ts';
 import { isDeep } from '../../../support/tiers.ts';
 import { keyspaceInMemory } from '../../mvcc/in-memory.ts';
 import { compareOf, operationOf, putOf, rangeOf, txnOf } from '../../mvcc/requests.ts';
-import { randomOperation, randomRevision } from '../random-requests.ts';
 import { MachineInMemory } from '../machine-in-memory.ts';
 import { ModelService } from '../model-service.ts';
 import { raiseLevelCommand } from '../raise-level.ts';
+import { randomOperation, randomRevision } from '../random-requests.ts';
 
 const types = {
   Range: [api.rangeRequest, api.rangeResponse],

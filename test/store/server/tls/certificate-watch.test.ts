@@ -11,7 +11,15 @@ import { readCertificates } from '../../../../src/store/server/tls/certificates.
 import { parseAddress } from '../../../../src/transport/index.ts';
 import { untrusted } from '../../../transport/certificates.ts';
 import { addressOf, listenLocally, until } from '../../../transport/tcp-helpers.ts';
-import { address, critical, type Extension, has, host, issueCa, leaf } from '../../x509/issue-certificates.ts';
+import {
+  address,
+  critical,
+  type Extension,
+  has,
+  host,
+  issueCa,
+  leaf,
+} from '../../x509/issue-certificates.ts';
 import { ended, recordProblems } from '../log/recorded-problems.ts';
 import { filesOf, flagsOf } from './settings.ts';
 

@@ -41,13 +41,13 @@ function checkOffsets(log: KeyLog, findings: KafkaFindings): void {
       problem: `offset ${offset} of key ${key} held ${messages}`,
     });
   }
-  for (const { message, offsets: places } of log.duplicates) {
-    const offsets = [...places.keys()].join(' and ');
+  for (const { message, offsets } of log.duplicates) {
+    const offsetList = [...offsets.keys()].join(' and ');
     findings.add({
       name: 'duplicate',
       key,
-      operations: [...places.values()],
-      problem: `message ${message} of key ${key} appeared at offsets ${offsets}`,
+      operations: [...offsets.values()],
+      problem: `message ${message} of key ${key} appeared at offsets ${offsetList}`,
     });
   }
 }

@@ -67,7 +67,7 @@ test('withSection replaces only the section with the same heading, or appends a 
   assert.equal(withSection(page, '## Other\n\ne\n'), `${page}\n## Other\n\ne\n`);
 });
 
-test('withRun replaces only the commit and machine in the introduction of the benchmarks page', () => {
+test('withRun replaces only the Commit and Machine lines in the introduction of the benchmarks page', () => {
   const run = (name: string): string => `- Commit: ${name}\n- Machine: ${name}`;
   const page = (name: string): string =>
     `# Page\n\nby hand\n\n${run(name)}\n\n## By hand\n\n${run('other')}\n`;

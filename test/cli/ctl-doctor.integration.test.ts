@@ -79,7 +79,7 @@ deepTest('ctl doctor falls back to the Status RPC for 0.2.0 members', async () =
   );
 });
 
-test('ctl doctor reports a failing endpoint only if its member is not already reported as down', () => {
+test('ctl doctor does not report a failing endpoint separately if the member at that endpoint is reported as down', () => {
   const failures = ['h3:2379', 'typo:2379'].map(
     (endpoint) => ({ endpoint, kind: 'silent', reason: '' }) as const,
   );

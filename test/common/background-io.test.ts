@@ -35,7 +35,7 @@ test('a hanging volume occupies one pool thread and delays no other background I
   assert.deepEqual(started.sort(), ['hung', 'log', 'password', 'silent']);
 });
 
-test('hanging volumes leave one background I/O slot free, and timeouts blame only those volumes', async () => {
+test('hanging volumes leave one background I/O slot free, and timeout errors distinguish hanging from blocked volumes', async () => {
   const { clock, one, begun: started, work, volume } = twoThreads();
   const volumes = ['1', '2', '3'].map((path) => volume(one, path));
   const errors = volumes.map((it) => it.call(work(it.path, 4000)).catch(String));

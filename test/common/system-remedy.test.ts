@@ -6,7 +6,7 @@ import { systemCodeOf, systemRemedy } from '../../src/common/system-remedy.ts';
 import { isDiskFull } from '../../src/persistence/disk.ts';
 import { quotaError } from './quota-error.ts';
 
-test('an exceeded quota is recognized by its errno, also as the cause of an error', () => {
+test('an exceeded disk quota is recognized by its errno, even if the error is wrapped in another error', () => {
   const syncCallError = Object.assign(quotaError('write'), { code: 'UNKNOWN' });
   const wrapped = new Error('it cannot be saved', { cause: quotaError('fsync') });
   for (const error of [quotaError('write'), syncCallError, wrapped]) {

@@ -96,7 +96,7 @@ test('a member of another cluster is rejected with a message that names both clu
   );
 });
 
-test('a node without data reports a conflict if peers from two different clusters use the same member name', async () => {
+test('a node without data reports a conflict if peers from two different clusters connect under the same name', async () => {
   const scenario = new Scenario();
   const [a, b] = [await scenario.cluster('a'), await scenario.cluster('b')];
   const handshakes = [a[1], b[1]].map(handshakeOf);
@@ -108,7 +108,7 @@ test('a node without data reports a conflict if peers from two different cluster
   }, /goes by the name n2: correct the address that connects the clusters \w+ and \w+/);
 });
 
-test('an empty node does not join a cluster from which it has only inbound connections', async () => {
+test('a node without data does not join a cluster that dials it, unless the node also dials that cluster', async () => {
   const scenario = new Scenario();
   const [b1, b2, b3] = scenario.createThreeHosts('b');
   await scenario.start(b1, b2);

@@ -44,7 +44,7 @@ test('two wiped members that have bootstrapped a new cluster reject the third me
   assert.equal(await scenario.read(n3), 'new');
 });
 
-test('a leader detects a member whose data is rolled back by one entry, and readmits it with current data', async () => {
+test('the leader rejects a member whose data was rolled back by one entry, and readmits it once its data is restored', async () => {
   const scenario = new Scenario();
   const [leader, , member] = byRole(await scenario.cluster());
   const copy = member.copyDisk();
@@ -102,7 +102,7 @@ test('members that made progress on rolled-back data directories stay isolated f
   }
 });
 
-test('a process on a cloned directory does not disrupt the original member, then or later', async () => {
+test("a process started on a copy of a member's directory does not disrupt that member, while it runs or afterwards", async () => {
   const scenario = new Scenario();
   const [leader, other, member] = byRole(await scenario.cluster());
   const clone = scenario.cloneOf(member);
@@ -117,7 +117,7 @@ test('a process on a cloned directory does not disrupt the original member, then
   assert.ok(await scenario.write(member, 'y'));
 });
 
-test('a restarted member disconnects a process that has meanwhile joined with a copy of its data directory', async () => {
+test('a restarted member takes its place back from a process that joined with a copy of its data directory', async () => {
   const scenario = new Scenario();
   const [, other, member] = byRole(await scenario.cluster());
   scenario.stop(member);

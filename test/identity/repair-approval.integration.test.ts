@@ -71,7 +71,7 @@ test('a corrupt follower keeps voting, and gets no approval to replace its files
   );
 });
 
-test("a corrupt node gets no approval to replace its files until a peer's failed file check succeeds on retry", async () => {
+test("if a peer fails to verify its own files, a corrupt node's repair is approved only after that peer retries successfully", async () => {
   for (const role of ['leader', 'follower'] as const) {
     const scenario = new Scenario();
     const [leader, damaged, follower] = byRole(await scenario.cluster());
@@ -155,7 +155,7 @@ test('a new cluster at the same addresses cannot approve the repair of a corrupt
   assert.match(obstacle, /do not prove that it belongs to the same cluster/);
 });
 
-test('rolled-back members cannot approve the repair of a node that has the last copy of a write', async () => {
+test('members restarted on old copies of their data cannot approve the repair of the only node that has a write', async () => {
   const scenario = new Scenario();
   const [damaged, ...others] = byRole(await scenario.cluster());
   const copies = others.map((machine) => machine.copyDisk());

@@ -52,7 +52,7 @@ for (const [version, options] of [{}, { machineVersion: 1 }].entries()) {
   });
 }
 
-test('a command that is sent right after a restart gets the current machine version', async () => {
+test('a command sent right after a restart is applied with the current state machine version', async () => {
   const cluster = new DurableCluster({ machine, machineVersion: 2 });
   await cluster.start('abc');
   await cluster.command('a');

@@ -148,7 +148,7 @@ test('a node halts on log replay if its state machine changed without a new mach
   assert.match(haltReasonOf(node) ?? '', /of a differ .*changed without a new machineV/);
 });
 
-test('a changed state machine without machineVersion keeps running, and reports the divergence', async () => {
+test('a node without machineVersion keeps running if its state machine has changed, and reports the divergence', async () => {
   const { node, reported } = await restartWithChangedMachine({});
   assert.equal(haltReasonOf(node), null);
   assert.deepEqual(

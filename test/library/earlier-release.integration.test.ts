@@ -61,7 +61,7 @@ test('nodes of 0.5.0 can be upgraded one at a time, and downgraded again', async
   assert.deepEqual(divergences, []);
 });
 
-test('a cluster that halted under 0.5.0 on an undefined snapshot field starts after an upgrade', async (t) => {
+test('a cluster that halted under 0.5.0 because a snapshot field was undefined starts after an upgrade', async (t) => {
   const cluster = new TcpCluster(t, options, ['a']);
   cluster.library = earlier;
   await cluster.bootstrap({});
@@ -79,7 +79,7 @@ test('a cluster that halted under 0.5.0 on an undefined snapshot field starts af
   assert.deepEqual(versions, [0, 2], 'the logged command keeps the version that 0.5.0 gave it');
 });
 
-test('a node that halted under 0.5.0 on a differently ordered snapshot starts after an upgrade', async (t) => {
+test('a node that halted under 0.5.0 because its snapshot listed items in a different order starts after an upgrade', async (t) => {
   class Reversed extends Notes {
     override snapshot(): Notes['notes'] {
       return this.notes.toReversed();
@@ -96,7 +96,7 @@ test('a node that halted under 0.5.0 on a differently ordered snapshot starts af
   assert.equal(await (await cluster.start('c', reversed)).query(null, longTimeout), 4);
 });
 
-test('a backup and a directory of 0.5.0 are restored with their machine version', async (t) => {
+test('a backup or data directory written by 0.5.0 keeps its state machine version when it is restored', async (t) => {
   const cluster = new TcpCluster(t, options, ['a']);
   cluster.library = earlier;
   await cluster.bootstrap(note);

@@ -72,7 +72,7 @@ test("MachineEngine's SSTables serve as the snapshot for restarts and for laggin
   for (const node of restarted) assert.equal(await node.query('key 5'), 'value 125');
 });
 
-test('a node that needs a second snapshot gets only the files that are new', async (t) => {
+test('a node that needs a second snapshot receives only the files that were not in the first snapshot', async (t) => {
   const inner = new LocalNetwork({ delayMs: 0 });
   let bytesForC = 0;
   const { start, stop } = clusterFor(t, {

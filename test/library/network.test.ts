@@ -120,7 +120,7 @@ for (const relaying of [true, false]) {
   });
 }
 
-test('a node without relaying does not join a cluster that relays', async () => {
+test('a node with relaying: false does not join a cluster that has relaying enabled', async () => {
   const cluster = await startSumCluster();
   await cluster.clock.advance(1000);
   const d = await cluster.start('d', { isJoining: true, relaying: false });

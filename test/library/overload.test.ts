@@ -106,7 +106,7 @@ test('a large command does not overtake the small ones that are queued before it
   );
 });
 
-test('an idle cluster with high network latency completes a burst of requests that can meet their deadline', async () => {
+test('an idle cluster with high network latency sheds no requests of a burst that it can serve in time', async () => {
   const cluster = await startSumCluster({ network: new LocalNetwork({ delayMs: 75 }) });
   await cluster.clock.advance(10_000);
   const follower = cluster.nodes.find((node) => node !== leaderOf(cluster)) as SumNode;

@@ -115,7 +115,7 @@ test('a node that was started on an empty directory votes again once restarted o
   assert.equal(await cluster.nodeOf('c').command(1, longTimeout), 6);
 });
 
-test('a wiped node votes again after it is removed and added', async (t) => {
+test('a wiped node votes again after it is removed from the cluster and added back', async (t) => {
   const cluster = await startCluster(t, 'abc');
   await cluster.start('c', { storage: { directory: join(cluster.root, 'empty') } });
   await untilExplained(cluster, 'c', /remove it and add it again/);
@@ -157,7 +157,7 @@ test("a two-node cluster recovers from the intact node's directory if the other 
   await assertSum(cluster, 'ab', 5);
 });
 
-test('a cluster with a corrupt majority can write a backup and replace its nodes one at a time', async (t) => {
+test('a cluster in which most nodes are corrupt can still write a backup, and replace those nodes one at a time', async (t) => {
   const cluster = await startCluster(t, 'abc');
   for (const id of 'bc') await cluster.corruptLog(id);
   for (const id of 'bc') await cluster.untilReported(id, /is damaged/);
@@ -186,7 +186,7 @@ test('a corrupt node heals once a stopped peer is started, and its quarantined f
   await assertSum(cluster, 'c', 5);
 });
 
-test('a node that cannot verify that it owns its corrupt files rejoins after its directory is moved away', async (t) => {
+test('a node too corrupt to verify that its directory is its own can rejoin after the directory is moved away', async (t) => {
   const cluster = await startCluster(t, 'abc', rejoining);
   const directory = join(cluster.root, 'c');
   await stop(cluster, 'c');
@@ -201,7 +201,7 @@ test('a node that cannot verify that it owns its corrupt files rejoins after its
   await assertSum(cluster, 'c', 5);
 });
 
-test('a corrupt node without TcpNetwork can be replaced', async (t) => {
+test('a corrupt node in a cluster that does not use TcpNetwork can be replaced by a new node', async (t) => {
   // Neither LocalNetwork nor the cluster's clock keeps the process alive.
   t.after(realClock.every(1000, () => {}));
   const cluster = await startCluster(t, 'abc', { network: new LocalNetwork({ delayMs: 0 }) });
@@ -213,7 +213,7 @@ test('a corrupt node without TcpNetwork can be replaced', async (t) => {
   await assertSum(cluster, 'd', 5);
 });
 
-test('a single node starts after its corrupt cluster.json is deleted', async (t) => {
+test('the node of a single-node cluster starts after its corrupt cluster.json is deleted', async (t) => {
   const cluster = await startCluster(t, 'a');
   const file = join(cluster.root, 'a', 'cluster.json');
   // Without cluster.json, the node assumes that every configured address is a voter, so list only its own.
@@ -235,7 +235,7 @@ test('a node starts after a missing log segment is put back', async (t) => {
   assert.equal(await (await cluster.start('a')).command(1, longTimeout), 6);
 });
 
-test('a lossless wal repair can be undone, and peers accept the repaired node', async (t) => {
+test('a wal repair that loses no data can be undone, and peers accept the repaired node', async (t) => {
   const cluster = await startCluster(t, 'ab');
   const directory = join(cluster.root, 'b');
   const file = join(directory, 'store.json');
@@ -265,7 +265,7 @@ for (const isRecovery of [false, true]) {
   });
 }
 
-test('a quorum loss recovery that omitted the backup option can be redone in new directories', async (t) => {
+test('a recovery from quorum loss that was started without the backup option can be redone in new directories', async (t) => {
   const cluster = await startCluster(t, 'abc', rejoining);
   await stop(cluster, 'abc');
   await recover(cluster, 'bc', null);
@@ -330,7 +330,7 @@ test('nodes that stopped because apply threw restart without data loss once appl
   for (const id of 'abc') assert.equal(await cluster.query(id), 5);
 });
 
-test('a diverged node with a machine version is repaired by a restart with the right program', async () => {
+test('a node with machineVersion that halted on divergence recovers when restarted with the correct state machine', async () => {
   const cluster = new DurableCluster({ machine, machineVersion: 1 });
   await cluster.start('ab');
   await cluster.start('c', { machine: doublingFrom(0) });
@@ -362,7 +362,7 @@ for (const version of [{}, { machineVersion: 1 }]) {
   });
 }
 
-test('a state machine change that halted all nodes can be rolled back, and works with a new machineVersion', async () => {
+test('a state machine change that halted all nodes can be rolled back, and then redeployed with a new machineVersion', async () => {
   const cluster = new DurableCluster({ machine, machineVersion: 1 });
   await cluster.start('abc');
   await cluster.command('a', 5);
@@ -379,7 +379,7 @@ test('a state machine change that halted all nodes can be rolled back, and works
   assert.equal(await cluster.command('a', 1), 7);
 });
 
-test('a node that halted on node-specific data in its snapshot serves again with compareStates: false', async () => {
+test('a node that halted because its snapshot contains node-specific data serves again with compareStates: false', async () => {
   const withZone = (zone: number) => () => {
     const sum = new Sum();
     return {

@@ -94,7 +94,7 @@ test('a corrupt SSTable halts a node with advice to set rejoinAs, and the node h
   assert.equal(await c.query('first', longTimeout), 'new');
 });
 
-test('a node retries an unreadable SSTable, and continues with the same files', async (t) => {
+test('a node retries after an SSTable read error, and resumes without quarantining any files', async (t) => {
   const { site: cluster, tables } = await startCluster(t, 'voter');
   unreadableDirectories.add(tables);
   await cluster.nodeOf('a').submit({ kind: 'command', command: ['first', 'new'] }, longTimeout);

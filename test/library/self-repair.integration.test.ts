@@ -29,7 +29,7 @@ const refusalWith = (message: RegExp) => (error: unknown) => {
   return true;
 };
 
-test('a running leader repairs itself from corruption, and its RaftNode keeps its API guarantees', async (t) => {
+test('a running leader repairs its corrupt log, and the same RaftNode object keeps working throughout', async (t) => {
   const cluster = await startCluster(t, { ...rejoining, machineVersion: 2 });
   const indices: number[] = [];
   const roles: string[] = [];
@@ -97,7 +97,7 @@ test('a running leader repairs itself from corruption, and its RaftNode keeps it
   assert.equal(await a.stopped, null);
 });
 
-test('startNode names any corrupt file and suggests rejoinAs, and heals the node once that is set', async (t) => {
+test('startNode names a corrupt file and suggests rejoinAs, and the node repairs itself once rejoinAs is set', async (t) => {
   const cluster = await startCluster(t, { settings: { snapshotEntries: 2 } });
   const directory = join(cluster.root, 'c');
   await writeFile(join(directory, 'notes.txt'), 'of the program');
@@ -256,7 +256,7 @@ test('a node does not quarantine a corrupt directory that belongs to another nod
   assert.deepEqual(cluster.quarantineFoldersOf('b'), []);
 });
 
-test('self-healing resumes after a restart, keeps added peer addresses, and ignores the backup option', async (t) => {
+test('self-repair resumes after a restart, keeps peer addresses from addNode, and does not use the backup option', async (t) => {
   const old = await startCluster(t, {}, ['a']);
   const backup = join(old.root, 'backup');
   await old.nodeOf('a').backup(backup, longTimeout);
@@ -303,7 +303,7 @@ test('all nodes can be wiped and rejoined in turn, each as soon as the previous 
   await Promise.all([assert.rejects(c.ready, { reason: 'stopped' }), c.stop()]);
 });
 
-test('a node with a corrupt log does not count a learner towards the three voters needed to heal', async (t) => {
+test('a node with a corrupt log does not repair itself in a cluster of two voters and one learner', async (t) => {
   const cluster = await startCluster(t, rejoining);
   await cluster.nodeOf('a').changeMembership(['a', 'b'], ['c']);
   await cluster.nodeOf('a').stop();

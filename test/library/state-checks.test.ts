@@ -48,7 +48,7 @@ async function book(cluster: DurableCluster, count: number): Promise<void> {
   }
 }
 
-test('state fingerprints ignore order and nesting, but not values', () => {
+test('state fingerprints depend on the values in a state, but not on their order or nesting', () => {
   const tree = { key: 1, left: null, right: { key: 2, left: null, right: null } };
   const rotated = { right: null, left: { key: 1, left: null, right: null }, key: 2 };
   assert.deepEqual(fingerprintOf(tree), fingerprintOf(rotated));
@@ -121,7 +121,7 @@ test('a node with an unencodable state warns once with the property path, and ke
   assert.doesNotMatch(cluster.node('b').explain(), /undefined/);
 });
 
-test('a node whose snapshots keep failing stops at the log size limit, and restarts with a fixed state machine', async () => {
+test('a node whose snapshots keep failing stops at the log size limit, and can restart once its state machine is fixed', async () => {
   const minSnapshotInterval = { snapshotEntries: 10, snapshotBytes: 0 };
   const cluster = new DurableCluster({ machine, settings, nodes: ['a'] }, { minSnapshotInterval });
   await cluster.start('a');
@@ -177,7 +177,7 @@ test('a diverged node without machineVersion refuses requests and leadership, bu
   assert.equal(await cluster.query('c'), 6, 'the correct state machine repairs the node');
 });
 
-test('a diverged node with binary snapshots is detected by its command results', async () => {
+test('with binary snapshots, a diverged node is detected by comparing command results', async () => {
   const binary = (sum: Sum) => ({
     apply: (amount: number) => sum.apply(amount),
     query: () => sum.total,
@@ -217,7 +217,7 @@ test('a node with compareStates: false keeps serving although its state differs 
   assert.deepEqual(cluster.warningsOf('c'), ['RAFTWRIGHT_STATES_DIFFER']);
 });
 
-test('a log of 0.6.0 opens, and its initial state and fingerprints are understood', async (t) => {
+test('a node starts from a log written by 0.6.0, and checks its state against the initial state and fingerprints there', async (t) => {
   const warn = t.mock.method(process, 'emitWarning', () => {});
   const open = async (create: () => Sum) => {
     const directory = temporaryDirectory();
@@ -235,7 +235,7 @@ test('a log of 0.6.0 opens, and its initial state and fingerprints are understoo
   );
 });
 
-test('divergence in a state above 512 KiB is detected by a second comparison, even without further commands', async () => {
+test('divergence in a state larger than 512 KiB is detected even if no further commands are sent', async () => {
   const cluster = new DurableCluster({ machine });
   const instances: Bookings[] = [];
   await cluster.start('ab');
@@ -250,7 +250,7 @@ test('divergence in a state above 512 KiB is detected by a second comparison, ev
   assert.equal(cluster.node('a').status().lastIndex, lastIndex);
 });
 
-test('snapshot values that differ only because a restore reordered the state cause just a warning', async () => {
+test('if snapshots differ only because a restore reordered the state, nodes warn but keep serving', async () => {
   class Indexed extends Bookings {
     override snapshot(): unknown {
       return { seats: super.snapshot(), position: [...this.seats.keys()].indexOf('s0') };
@@ -270,7 +270,7 @@ test('snapshot values that differ only because a restore reordered the state cau
   assert.deepEqual(new Set(cluster.warningsOf('c')), new Set(['RAFTWRIGHT_STATES_DIFFER']));
 });
 
-test('a diverged node does not serve after restarting from its diverged snapshot, at any index', async () => {
+test('a diverged node does not serve wrong results after restarting from its own snapshot, whatever the snapshot index', async () => {
   for (let commands = 10; commands < 20; commands++) {
     const cluster = new DurableCluster({ machine: () => new Sum(), settings });
     await cluster.start('ab');

@@ -18,7 +18,7 @@ async function openPopulatedEngine(disk = new MemoryDisk()) {
   return { disk, engine, table, reported };
 }
 
-test('a scrub detects any corruption of an SSTable, even while the engine has the old file open', async () => {
+test('a scrub detects a corrupted or deleted SSTable, even if the engine opened the file while it was intact', async () => {
   const { disk, engine, table } = await openPopulatedEngine();
   const bytes = disk.files.get(table) as Buffer;
   for (const [description, damaged] of corruptionsOf(bytes, 23)) {

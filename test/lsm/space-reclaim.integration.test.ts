@@ -103,7 +103,7 @@ test('a snapshot retains SSTables replaced by space-reclaiming compaction until 
   assert.deepEqual([engine.replacedInSnapshotsBytes, engine.replacedBytes], [0, 0]);
 });
 
-test('a compaction that runs out of disk space despite its reservation waits, and writes continue', async () => {
+test('if a compaction gets ENOSPC despite reserving space, it waits for free space while writes continue', async () => {
   const { disk, engine, fill, limits } = await openSpaceLimitedEngine();
   await fill(300);
   limits.mergeBytes = Number.POSITIVE_INFINITY;

@@ -147,7 +147,7 @@ test('a leader that has lost its quorum appends no new entries', async () => {
   assert.equal((await second).body?.['code'], 11, 'the later write gets a definite error');
 });
 
-test('at 1,000 operations per second, batching needs less than one message per operation', async () => {
+test('at 1,000 operations per second, batching keeps the cost below one message per operation', async () => {
   const cluster = await VirtualCluster.start(3);
   const before = cluster.messages;
   const pending: Promise<TimedReply>[] = [];

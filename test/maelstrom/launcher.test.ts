@@ -51,7 +51,7 @@ test('with RAFTWRIGHT_RUN set, the nearest ancestor that is not a shell script i
   assert.deepEqual(launcherAmong([], { hasRunName: true }), { pid: 100, kind: 'bench' });
 });
 
-test('a shell, script or IDE is not mistaken for a test harness that its command line mentions', () => {
+test('a shell, script or IDE is not mistaken for a test harness just because its command line mentions one', () => {
   const ide = '/opt/idea/jbr/bin/java -cp lib/app.jar com.intellij.idea.Main /home/ada/maelstrom';
   for (const commands of [
     ['-bash', 'tmux'],

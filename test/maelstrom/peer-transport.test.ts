@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import type { Body } from '../../src/maelstrom/message.ts';
 import { bundleBody, mayArriveTwice } from '../../src/maelstrom/transport/peer-packets.ts';
 
-test('a forwarded command must not be duplicated, whether it is sent alone, bundled or relayed', () => {
+test('mayArriveTwice is false for a forwarded command, whether it is sent alone, bundled or relayed', () => {
   const command = { type: 'forwardRequest', id: 1 };
   const append = { type: 'appendRequest', term: 1 };
   const relay = (message: object) => ({

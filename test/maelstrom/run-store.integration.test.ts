@@ -194,7 +194,7 @@ test('a restarted node recovers its data when neither ps nor /proc is available'
   assert.equal(await jvm.valueAfterKill(), 'error 20');
 });
 
-test('a node recovers its data behind a wrapper script that does not use exec', {
+test('a node recovers its data when it is started by a wrapper script that does not use exec', {
   skip: existsSync('/bin/ps') ? false : 'needs /bin/ps to find the parent of another process',
 }, async (t) => {
   for (const env of [{ TMPDIR: tempDirectory() }, withoutProc(tempDirectory())]) {
@@ -339,7 +339,7 @@ for (const [how, command, end] of [
   });
 }
 
-test('a node ignores data from a different workload even if its init looks like a restart', async () => {
+test('a node ignores data left by a different workload, even if its init message suggests a restart', async () => {
   const env = { TMPDIR: tempDirectory() };
   await readInNewProcess(linKv, env, 'c0', 'kill');
   const node = new Child(

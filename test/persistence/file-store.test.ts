@@ -107,7 +107,7 @@ test('a missing oldest segment is detected even if later segments have no entrie
   await assert.rejects(storeIn(path).load(), /entries 1 to 1 are missing/);
 });
 
-test('a missing oldest segment is tolerated if all its entries were truncated', async (t) => {
+test('FileStore loads without its oldest WAL segment if all entries in that segment had been truncated', async (t) => {
   const path = directory(t);
   const first = storeIn(path);
   await first.load();
@@ -207,7 +207,7 @@ test('a leftover store.json.tmp does not make an existing store look new', async
   assert.deepEqual(segmentsIn(path), before);
 });
 
-test('recovery rewrites the last write, even if the page cache drops it after it was read', async (t) => {
+test('recovery makes the last write durable, even if the page cache loses that write right after recovery has read it', async (t) => {
   const path = directory(t);
   const segment = join(path, '0000000001.wal');
   const entries = [command(1, 1, 'only in the cache, after a failed sync')];

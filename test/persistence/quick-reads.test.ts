@@ -21,7 +21,7 @@ test('reads move to the thread pool after many slow reads, but not after a few',
   assert.deepEqual(slow, [true, true, true, false, false]);
 });
 
-test("slow reads take about 5% of the main thread's time", () => {
+test('if reads are slow, they block the main thread for only about 5% of the time', () => {
   const { time, read } = start();
   let waitedMs = 0;
   for (; time.ms < 100_000; time.ms++) if (read(4096, 10)) waitedMs += 10;

@@ -264,7 +264,7 @@ test('the repair plan warns of a possibly lost vote if the end of the log is los
   assert.equal(plan.repairSteps[0]?.loss?.isTermKnown, false);
 });
 
-test('repair infers a lost log tail, and possibly a lost vote, from a snapshot newer than the log', async () => {
+test('repair treats a snapshot newer than the log as evidence that the log tail, and possibly a vote, was lost', async () => {
   const { disk, last } = await writeStore(snapshotScenario, 4096);
   // Erase the tail without a trace: the log has entries up to 14, but no record of the newer snapshot.
   const records = disk.files.get('0000000001.wal');

@@ -54,7 +54,7 @@ test('the scrub detects a stale copy of the current segment', async () => {
   assert.equal(await runScrub(store.scrub(4096)), 'damaged 0000000001.wal');
 });
 
-test('the scrub checks a replaced snapshot while a restore has it open', async () => {
+test('the scrub still verifies a superseded snapshot file as long as a restore has it open', async () => {
   const disk = diskWithoutReadHandles();
   const store = await openPopulatedStore(disk);
   const held = await store.openSnapshot(asLogIndex(3));

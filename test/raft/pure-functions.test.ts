@@ -169,7 +169,7 @@ test('log backtracking never skips past the last matching entry (all small pairs
   }
 });
 
-test('a log is appended to, read and truncated without gaps', () => {
+test('the log supports appending, reading and truncating, and rejects gaps and decreasing terms', () => {
   const log = createLog(entriesOf([1, 1, 2]));
   append(log, entriesOf([2, 3], 4));
   assert.deepEqual(

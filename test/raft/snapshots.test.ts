@@ -55,7 +55,7 @@ test('a manually requested snapshot is taken once an entry after the previous sn
   assert.equal(latestSnapshotIndex(), 2);
 });
 
-test('trailingBytes limits the entries kept before a snapshot', () => {
+test('trailingBytes limits the size of the entries that stay in the log after a snapshot covers them', () => {
   const kept = [undefined, 1000].map((trailingBytes) => {
     const sizeLimited = {
       ...settings,
@@ -113,7 +113,7 @@ test('a snapshot transfer restarts from the beginning after the follower crashes
   assert.deepEqual(commandsOf(behind), commandsOf(leader));
 });
 
-test('a follower skips snapshot bytes that it already has only if they directly follow the last written chunk', () => {
+test('a follower skips the snapshot bytes that it already has only if they start at the next expected offset', () => {
   const { cluster, behind } = clusterWithLaggingNode();
   const receiving = () => behind.raft.save().snapshots.receiving;
   for (let i = 0; i < 40 && receiving() === null; i++) {
@@ -129,7 +129,7 @@ test('a follower skips snapshot bytes that it already has only if they directly 
   assert.equal(receiving()?.nextOffset, from + 9);
 });
 
-test('a snapshot is restored when it is durable, and not before', () => {
+test('a follower restores its state machine from a received snapshot only once the snapshot is durable', () => {
   const { cluster, leader, behind } = clusterWithLaggingNode();
   behind.instantDisk = false;
   for (let i = 0; i < 200 * max; i++) {
@@ -223,7 +223,7 @@ test('while a snapshot is being sent to a follower, a new snapshot request is de
   }
 });
 
-test('snapshotPreferred sends a snapshot instead of entries, unless the follower already has them', () => {
+test('after snapshotPreferred, the leader sends a snapshot instead of entries, unless the follower is already up to date', () => {
   const cluster = TestCluster.of(three, { settings: { ...settings, trailingEntries: 100 } });
   const leader = cluster.elect('n1');
   cluster.isolate('n3');

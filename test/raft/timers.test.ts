@@ -194,7 +194,7 @@ test('a new leader immediately announces an election timeout that covers its rec
   assert.ok(node.raft.status().electionTicks > 40, `${node.raft.status().electionTicks}`);
 });
 
-test('a pre-vote against a live leader raises the election timeout for a few seconds', () => {
+test('a follower that starts a pre-vote while the leader is alive makes the election timeout rise for a few seconds', () => {
   const network = new SlowNetwork(three, () => 0);
   network.run(1000);
   const timeouts = (): number[] => network.nodes.map((node) => node.raft.status().electionTicks);
@@ -248,7 +248,7 @@ test('settingsForSize keeps the heartbeat rate constant in large clusters', () =
   }
 });
 
-test('on a busy host, a spurious election timeout raises the timeout for minutes', () => {
+test('on a busy host, an election timer that fires while the leader is alive lengthens the timeout for minutes', () => {
   const network = new SlowNetwork(three, () => 0);
   network.run(1000);
   const [leader] = network.leaders;

@@ -4,7 +4,7 @@ import { VirtualClock } from '../../src/lab/model/time/virtual-clock.ts';
 import { asNodeId } from '../../src/raft/index.ts';
 import { RelayingTransport } from '../../src/replica/relaying/relaying-transport.ts';
 
-test('a node stops routing through a crashed relay even if its latency is too high to finish a link probe', () => {
+test('a node whose latency is too high to finish a link probe still stops routing through a crashed relay', () => {
   const [far, leader, dead] = [asNodeId('far'), asNodeId('leader'), asNodeId('dead')];
   const hops: string[] = [];
   const transport = new RelayingTransport<never, string>({

@@ -200,7 +200,7 @@ test('a large command that the leader rejects is not retransmitted on every tick
   follower.stop();
 });
 
-test('a leader answers a status poll for a forwarded command immediately only if it does not have the command', async () => {
+test('when polled about a forwarded command, the leader answers "unknown" if it lacks the command, and otherwise waits', async () => {
   const cluster = await withLeader(3);
   const { leader, follower } = leaderAndFollower(cluster);
   cluster.shouldDrop = ({ kind }) => kind === 'appendRequest';
@@ -223,7 +223,7 @@ test('a leader answers a status poll for a forwarded command immediately only if
   assert.deepEqual(responses(), ['unknown', 'unknown']);
 });
 
-test('a status poll does not return "unknown" while the command\'s response may still be in transit', async () => {
+test('when polled about a forwarded command, the leader does not answer "unknown" while its response may be in transit', async () => {
   const cluster = await withLeader(3);
   const { leader, follower } = leaderAndFollower(cluster);
   void follower.replica.submit(add(1), 900, 5000);
@@ -275,7 +275,7 @@ for (const [size, bytes] of [
   });
 }
 
-test('an unapplied command is retried if result eviction has invalidated its sequence number', async () => {
+test('a delayed command is retried and applied once if evicting a later result made the session reject its sequence number', async () => {
   const cluster = await withLeader(3, noResultCache);
   const { leader, follower } = leaderAndFollower(cluster);
   const late: SumMessage[] = [];

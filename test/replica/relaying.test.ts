@@ -208,7 +208,7 @@ test('a relay forwards valid packets, and drops those with unknown nodes or loop
   assert.equal(network.packets, 1);
 });
 
-test('link probe messages propagate links that the receiver cannot observe directly', () => {
+test('a node learns from link probe messages about links that it cannot observe directly', () => {
   const nodes = ['n0', 'n1', 'n2'].map(asNodeId);
   const [n0, n1, n2] = nodes as [NodeId, NodeId, NodeId];
   const probe = new LinkProbe(n0, nodes);

@@ -44,7 +44,7 @@ test("a request's timeout is extended only up to limitMs, and only while a large
   assert.equal(limited()?.kind, 'unknown');
 });
 
-test('a request waits beyond its timeout while a large entry has not reached a quorum', async () => {
+test('the timeout of a large command is extended while its entry has not yet reached a quorum', async () => {
   const cluster = await withLeader(5);
   const { leader, follower } = leaderAndFollower(cluster);
   cluster.shouldDrop = ({ kind, to }) => kind === 'appendRequest' && to !== follower.id;
@@ -58,7 +58,7 @@ test('a request waits beyond its timeout while a large entry has not reached a q
   assert.deepEqual([resultOf(large()), follower.replica.leader], [3, leader.id]);
 });
 
-test('a request queued behind a large entry keeps its extended timeout until it commits', async () => {
+test('a request queued behind a large entry does not time out right after the large entry commits', async () => {
   const cluster = await withLeader(5);
   const { leader, follower } = leaderAndFollower(cluster);
   cluster.shouldDrop = ({ kind, to }) => kind === 'appendRequest' && to !== follower.id;

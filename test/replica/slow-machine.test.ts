@@ -12,7 +12,7 @@ class WaitingSum extends Sum {
   }
 }
 
-test('a follower with a slow state machine bounds its log, keeps its leader and catches up later', async () => {
+test('a follower with a slow state machine limits its unapplied entries, starts no election, and catches up later', async () => {
   const cluster = await withLeader(3, { machine: () => new WaitingSum(), maxUnappliedBytes: 1000 });
   const { leader, follower } = leaderAndFollower(cluster);
   const machine = follower.machine as WaitingSum;

@@ -21,7 +21,7 @@ test('a queued heartbeat, commit hint or read index request is superseded by a l
   assert.ok(!isSuperseded({ kind: 'heartbeatRequest' }, { kind: 'commitHint' }));
 });
 
-test('a queued response is not superseded by one with a different kind of result', () => {
+test('a queued response is not replaced by a later response with a different kind of result', () => {
   const accepted = { kind: 'appendResponse', result: { kind: 'accepted', matchIndex: 3 } };
   const refused = { kind: 'appendResponse', result: { kind: 'inconsistent' } };
   assert.ok(isSuperseded(accepted, accepted));

@@ -87,7 +87,7 @@ test('a leader with a lease replays missed ticks before a read', () => {
   assert.equal(ticks.beforeInput(leaseholder).length, 0);
 });
 
-test('a node without a lease skips ticks missed during a stall', () => {
+test('a node without a leader lease skips the ticks that it missed during a process stall', () => {
   for (const other of [follower, leader]) {
     const time = { nowMs: 0 };
     const { ticks } = ticksAt(time);

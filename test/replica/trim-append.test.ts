@@ -18,7 +18,7 @@ function keptEntries(
   return part.kind === 'appendRequest' ? part.entries.length : part.kind;
 }
 
-test('a follower low on space accepts the entries that fit, or only the commit index', () => {
+test('a follower low on disk space accepts the entries that fit, and takes only the commit index if none fits', () => {
   assert.deepEqual(
     [8, 7, 3, 1, 0].map((freeEntries) => keptEntries(freeEntries)),
     [8, 4, 2, 1, 'commitHint'],

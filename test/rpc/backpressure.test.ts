@@ -60,7 +60,7 @@ test('a large response that the kernel accepts immediately does not stall the HT
   assert.equal(socket.isPaused, false);
 });
 
-test('the server keeps reading small amounts from a client that reads a large response slowly', () => {
+test('the server still accepts small amounts of input from a client that is slowly reading a large response', () => {
   const socket = new FakeSocket();
   socket.isSlow = true;
   const connection = startLargeResponse(socket);

@@ -42,7 +42,7 @@ test('a node at its daily self-healing limit never reports its corruption as sel
   assert.equal(watch.damaged?.repairability, 'tooOften');
 });
 
-test('a replica that halts on corruption restarts if a later scrub found all its files intact', async () => {
+test('a replica that halted on corruption is restarted if a later scrub finds all its files intact', async () => {
   const { clock, watch } = await startMonitor();
   assert.equal(watch.stepAfter(corruption).kind, 'stop');
   watch.reportDamage(corruption);

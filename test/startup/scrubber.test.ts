@@ -59,7 +59,7 @@ test('a background scrub on a slow disk spends only a tenth of its time reading'
   assert.equal(scrub.lastPassMs, 1000 + 10 * 10 * 20);
 });
 
-test('concurrent checkNow calls share one full-speed scrub that starts after the call', async () => {
+test('checkNow calls made during a scrub share one new full-speed scrub', async () => {
   const { clock, events, starts, checkNow, begin } = createScrubber(50 * mebibyte, 1);
   begin();
   await clock.advance(1050);
@@ -74,7 +74,7 @@ test('concurrent checkNow calls share one full-speed scrub that starts after the
   assert.deepEqual(starts, [1000, 1050, 1150]);
 });
 
-test('Scrubber.checkNow waits until the files are open, and resolves after corruption is reported', async () => {
+test('Scrubber.checkNow waits until the files are open, and resolves only after any corruption has been reported', async () => {
   const { clock, scrub, events, files, checkNow, begin } = createScrubber(mebibyte);
   files.error = new StoreRefusal('damaged', 'a.wal', 'it has changed', '.');
   checkNow('checked');

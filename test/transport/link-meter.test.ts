@@ -70,7 +70,7 @@ test('after a reconnect, a link keeps its timeout until it has new RTT samples',
   assert.equal(meter.measures?.patienceMs, 2);
 });
 
-test('a peer link takes longer to be declared dead if only one of its two connections is silent', () => {
+test('a peer is declared dead later if only one of its two connections is silent than if both are', () => {
   const { meter } = meterAfter(1, 1);
   const verdicts = [
     meter.isPeerDead(2000, 2000),
@@ -112,7 +112,7 @@ function isSlow(arrivalsMs: readonly number[], hasEnd = false): boolean {
   return arrivalsMs.some((ms) => meter.recordArrival(piece, ms)?.isSlow);
 }
 
-test('a link counts as slow if one message trickles in, but not after a process pause or many small messages', () => {
+test('a link counts as slow if one message trickles in, but a process pause or many small messages do not make it slow', () => {
   assert.equal(isSlow([0, 20, 40, 60]), true);
   assert.equal(isSlow([0, 1, 2, 3, 4, 900, 901, 902, 903]), false);
   assert.equal(isSlow([0, 100, 200, 300, 400, 500], true), false);

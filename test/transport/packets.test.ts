@@ -20,7 +20,7 @@ test('small and large byte strings survive a CBOR round trip when the encoder is
   assert.deepEqual(values.map(encodeCbor).map(decodeCbor), values);
 });
 
-test('log entries are encoded once for all followers, and the cache never returns other entries', () => {
+test('log entries are encoded once for all followers, and the cache does not confuse entries at the same index', () => {
   const encoded: string[] = [];
   const encoder = new EntryEncoder<string>({
     encode(command) {

@@ -88,7 +88,7 @@ for (const [name, options] of [
   });
 }
 
-test('a slowly arriving message signals liveness to both ends, and keeps a link open without pings', async (t) => {
+test('while a large message arrives slowly, both peers count as alive and the link stays open without pings', async (t) => {
   const { a, b, pipes, bulk, sendBulk } = await throughProxy(t);
   for (const { client } of pipes) client.unpipe();
   sendBulk('x'.repeat(100_000));
@@ -122,7 +122,7 @@ for (const fault of ['ends', 'is silent'] as const) {
   });
 }
 
-test('a bulk connection must present an unused token from an open main connection, and closes when that does', async (t) => {
+test('a bulk connection needs an unused token from an open main connection, and is closed with the main connection', async (t) => {
   const addresses = await freeAddresses('a', 'b');
   const a = await open(t, 'a', addresses);
   const main = new RawClient(addresses['a'] ?? '');

@@ -77,7 +77,7 @@ test('TcpNetwork delivers messages of any size intact and in order, in both dire
   assert.deepEqual(a.received, ['b: answer']);
 });
 
-test('a restarted peer is reconnected, and receives no messages that were sent before', async (t) => {
+test('TcpNetwork reconnects to a restarted peer, and does not deliver the messages sent while that peer was down', async (t) => {
   const { a, b, addresses } = await pair(t);
   a.send('b', 'first');
   await until('the first message has arrived', () => b.received.length === 1);

@@ -71,7 +71,7 @@ test('a "scenario" block of the guide with a seeded bug ends at the first safety
   ]);
 });
 
-test('runnerWith rejects a seeded bug in a file that scenarios do not run', async () => {
+test('runnerWith rejects a seeded bug in a source file that no scenario executes', async () => {
   const bug = seededBugs.find(({ file }) => file === 'persistence/file-store.ts');
   assert.ok(bug !== undefined);
   await assert.rejects(runnerWith(bug), /no scenario runs src\/persistence\/file-store\.ts/);
@@ -117,7 +117,7 @@ test('an invalid guide directive is rejected with its file and line', async () =
   );
 });
 
-test('a guide excerpt needs a unique start line, and includes the lines indented under its end line', () => {
+test('a guide excerpt must start at a unique line, and also includes the indented lines that follow its end line', () => {
   const lines = ['a', '  1', 'b', '  2', '    3', 'c', 'b'];
   assert.deepEqual(takeExcerpt(lines, { from: 'a', to: 'b' }), ['a', '  1', 'b', '  2', '    3']);
   assert.deepEqual(takeExcerpt(lines, { from: '2', to: null }), ['  2', '    3', 'c', 'b']);

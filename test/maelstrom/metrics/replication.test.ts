@@ -183,7 +183,7 @@ test('metrics: the last contact with a peer is a wall-clock timestamp, and absen
   assert.ok(ago(peer) > 20);
 });
 
-test('metrics: messages are counted by type on both sides, and stale ones as dropped', async () => {
+test('metrics: both the sender and the receiver count messages by type', async () => {
   const cluster = await startMeasuredCluster(3);
   const { leader } = leaderAndFollower(cluster);
   await submit(cluster, leader, add(1), 900);

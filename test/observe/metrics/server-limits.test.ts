@@ -43,7 +43,7 @@ test('the metrics server times out a client that sends its headers too slowly', 
   assert.equal(parse(rawResponse).status, 408);
 });
 
-test('the metrics server disconnects a silent client by the request or the idle timeout', async (t) => {
+test('the metrics server disconnects a silent client when either the request timeout or the idle timeout expires', async (t) => {
   for (const timeout of ['requestTimeoutMs', 'idleTimeoutMs'] as const) {
     const { port } = await serve(t, { limits: withShortTimeout(timeout) });
     await readToEnd(await connectTo(port));

@@ -123,7 +123,7 @@ async function idle(durationMs: number): Promise<void> {
   while (performance.now() - startMs < durationMs) await setImmediate();
 }
 
-test('a blocked event loop appears in the lag statistics of one scrape', async () => {
+test('a blocked event loop appears in the lag statistics of the next scrape, which then resets them', async () => {
   const registry = new Registry();
   registerNodejsFamilies(registry);
   assert.deepEqual([...lagOf(registry)], [], 'the first scrape has no lag statistics');

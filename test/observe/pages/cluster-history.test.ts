@@ -45,7 +45,7 @@ test("the cluster view marks a leader as deposed from its successor's election u
   );
 });
 
-test('the log view gives each divergent entry of a minority its own column, even among hundreds of entries', () => {
+test('the log view gives a separate column to each entry at which a minority diverges, even in a long log', () => {
   const columns = logColumns(recorded.at(9000), 1000);
   const ranges = columns.map(({ firstIndex, lastIndex }) => `${firstIndex}-${lastIndex}`);
   assert.deepEqual(ranges.slice(0, 4), ['1-298', '299-299', '300-300', '301-315']);
@@ -99,7 +99,7 @@ function traffic(
   return new Map(['n0', 'n1', 'n2'].map((node) => [node, samplesOf(node)]));
 }
 
-test('a link inferred to be cut in one direction stays cut between retries, until a message gets through', () => {
+test('the cluster page shows a one-way link failure as one continuous fault, until a retried message arrives', () => {
   const { faults } = infer(
     traffic(
       (step) => [2, 4, 8, 16].includes(step),
@@ -109,7 +109,7 @@ test('a link inferred to be cut in one direction stays cut between retries, unti
   assert.deepEqual(faults, ['partition 1000-8000 messages are lost on n0 → n1']);
 });
 
-test('a link is no longer shown as cut if no node has sent on it for a while', () => {
+test('the cluster page stops showing a link as cut once no messages have been sent on it for a while', () => {
   const { faults } = infer(
     traffic(
       (step) => step === 2,
@@ -119,7 +119,7 @@ test('a link is no longer shown as cut if no node has sent on it for a while', (
   assert.deepEqual(faults, ['partition 1000-4500 messages are lost on n0 → n1']);
 });
 
-test('no partition is inferred from a message that arrives seconds late, or is counted one sample early', () => {
+test("no partition is inferred if a message's receipt is sampled seconds after its send, or one sample before it", () => {
   for (const arrival of [3, 10]) {
     assert.deepEqual(
       infer(

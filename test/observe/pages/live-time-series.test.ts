@@ -131,7 +131,7 @@ const statusOf = (fields: Partial<LiveStatus>): LiveStatus =>
 const change = (atMs: number) =>
   ({ atMs, role: 'follower', term: 1, leader: null, reason: 'started' }) as const;
 
-test('the node page remembers when its node was unresponsive, and the role changes from before a restart', () => {
+test('the node page keeps its record of unresponsive periods and role changes when the node restarts', () => {
   const history = new StatusHistory();
   history.recordNoResponse();
   assert.equal(history.silentSinceMs, null, 'no outage is recorded before the first response');

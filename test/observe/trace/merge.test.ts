@@ -98,7 +98,7 @@ test('merged traces use the time base of the harness trace, or else of the earli
   });
 });
 
-test('merging a full trace with a roles trace yields the level "roles"', () => {
+test('merging a full trace with a roles-only trace produces a trace of level "roles"', () => {
   const full = traceOf({ about: { node: 'n1' } }, []);
   const roles = traceOf({ level: 'roles', about: { node: 'n2' } }, []);
   assert.equal(mergeTraces([full, roles]).header.level, 'roles');

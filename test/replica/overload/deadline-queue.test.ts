@@ -133,7 +133,7 @@ test('DeadlineQueue extends deadlines while large messages are transferring slow
   );
 });
 
-test("DeadlineQueue limits a client's round-robin turn to turnCost and to requests queued before the turn", () => {
+test("DeadlineQueue ends a client's round-robin turn after turnCost, or at a request queued during that turn", () => {
   const queue = new DeadlineQueue<QueuedRequest>({
     clock: new VirtualClock(),
     onDrop() {},

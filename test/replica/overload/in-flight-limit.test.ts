@@ -17,7 +17,7 @@ function convergedLimit(sampleOf: (bytes: number) => Partial<Sample>): number {
   return inFlight.limit;
 }
 
-test('the in-flight limit converges to 100 ms of state machine work', () => {
+test('the in-flight limit converges to the amount of data that the state machine applies in 100 ms', () => {
   for (const bytesPerMs of [20, 20_000]) {
     const ms =
       convergedLimit((bytes) => ({

@@ -203,7 +203,7 @@ test('the client accepts a lease in every unambiguous argument form', async () =
   assert.equal(await client.count({ prefix: 'leased/' }), 5);
 });
 
-test('the client tolerates harmless deviations from its call signatures', async () => {
+test('the client accepts harmless argument variations, such as Buffer keys and unrelated options', async () => {
   using client = open();
   const store = untyped(client);
   const revision = await store.put(Buffer.from('habit/ä'), Buffer.from('1'));

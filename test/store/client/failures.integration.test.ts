@@ -119,7 +119,7 @@ test('the client keeps retrying when a server is shutting down', async () => {
   assert.ok(connections > 1);
 });
 
-test('a watch on idle keys resumes on another server after a compaction', async () => {
+test('a watch on a key that has not changed can resume after a compaction and a lost connection', async () => {
   const { members, proxies } = await start();
   const endpoints = endpointsOf(proxies);
   const channel = new Channel(parseEndpoints(endpoints, undefined));

@@ -66,7 +66,7 @@ test("the client counts a lease's TTL from the successful grant attempt, not fro
   assert.equal(lease.signal.aborted, false);
 });
 
-test('a watch frees the events that a lagging reader has consumed, and bounds its buffer for a slow reader', async () => {
+test('a client watch frees events once they have been read, and limits its buffer if the reader is slow', async () => {
   const added: Subscription[] = [];
   let isPaused = false;
   const pause = (): void => {

@@ -146,7 +146,7 @@ test('a membership change can be retried after a lost response, and updateMember
   assert.deepEqual(await namesOf(client), ['a']);
 });
 
-test('a retried membership change may overlap with the original call', async () => {
+test('two concurrent identical addMember or removeMember calls both succeed, and take effect once', async () => {
   const [port] = (await Members.start(1)).ports;
   using client = connect({ endpoints: [`127.0.0.1:${port}`], ...longTimeout });
   const address = `127.0.0.1:${await freePorts(1)}`;

@@ -142,7 +142,7 @@ test('a 5 s lease survives when each renewal takes 3 s', async (t) => {
   assert.equal(link.opened, opened);
 });
 
-test('the client reports a lease as lost in time if renewals get no response, and stops renewing it', async (t) => {
+test('if renewals get no response, the client reports the lease as lost by the end of its TTL, and stops renewing it', async (t) => {
   let grantedMs = 0;
   let renewals = 0;
   const link = await SlowLink.start(t, slowShape, {
@@ -162,7 +162,7 @@ test('the client reports a lease as lost in time if renewals get no response, an
   assert.equal(renewals, before);
 });
 
-test('lease renewals share the main connection if the server allows no second one', async (t) => {
+test("lease renewals use the client's main connection if the server refuses a second connection", async (t) => {
   const link = await SlowLink.start(t, slowShape, instantHandlers);
   link.maxConnections = 1;
   using store = connect({ endpoints: [link.endpoint] });
@@ -172,7 +172,7 @@ test('lease renewals share the main connection if the server allows no second on
   assert.equal(lease.signal.aborted, false);
 });
 
-test('after lease renewals fail over, the next write avoids the idle connection to the old server', async (t) => {
+test('after lease renewals move to a new connection, the next write also opens a new one instead of using the idle one', async (t) => {
   const handlers: Handle[] = [() => {}];
   const link = await SlowLink.start(t, lowLatencyShape, {
     ...instantHandlers,

@@ -65,7 +65,7 @@ test('the client does not match a host against the common name, which could evad
   }
 });
 
-test('with a custom checkServerIdentity, name constraints also cover common names', async () => {
+test("with a custom checkServerIdentity, the client also checks common names against the CA's name constraints", async () => {
   const verdict = (certificate: IssuedCertificate, servername: string) =>
     verdictOn(certificate, { servername, checkServerIdentity });
   assert.equal(await verdict(named('db.team.example'), 'db.team.example'), 'accepted');

@@ -30,7 +30,7 @@ test('an embedded store keeps old revisions until the quota is nearly full, then
   await (await client.lock('lock')).release();
 });
 
-test('current keys can fill the quota of an embedded store, and deleting them frees it without a manual compaction', async () => {
+test('if live keys fill the quota of an embedded store, deleting them frees space without a manual compaction', async () => {
   await using store = await startStore(smallQuota);
   const fill = async (): Promise<void> => {
     for (let count = 0; count < 25; count++) await store.client.put(`k/${count}`, value);
@@ -40,7 +40,7 @@ test('current keys can fill the quota of an embedded store, and deleting them fr
   await store.client.put('k', value);
 });
 
-test('an embedded store honours an explicit history retention period, even if it must then reject puts', async () => {
+test('an embedded store obeys an explicit --auto-compaction-retention, even if the history then fills the quota', async () => {
   await using store = await startStore({
     ...smallQuota,
     flags: [quota, '--auto-compaction-retention=0'],

@@ -251,7 +251,7 @@ test("an embedded store's client works with fake timers", async (t) => {
   assert.equal(stdout, 'v\n');
 });
 
-test('startStore rejects peers for a directory that was created without peers', async (t) => {
+test('startStore rejects the peers option if the directory was created for a standalone store', async (t) => {
   const options = { ...longTimeout, name: 'a', directory: tempDirectory(t) };
   const alone = await startStore(options);
   while (!isStandaloneDirectory(options.directory)) await alone.client.get('k');
@@ -316,7 +316,7 @@ test('an embedded store stops even without a quorum, and with a client that neve
   assert.equal(await store.ended, null);
 });
 
-test("a directory's name does not affect the code of a startup error, and appears unchanged in its message", async (t) => {
+test('a startup error contains the directory name unchanged, and its error code does not depend on that name', async (t) => {
   for (const name of ['a --name b', 'x is damaged: y', 'run "etcdctl defrag"', 'ENOSPC: full']) {
     const directory = join(tempDirectory(t), name);
     await using _holder = await startStore({ ...longTimeout, directory });

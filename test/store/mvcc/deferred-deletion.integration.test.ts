@@ -183,7 +183,7 @@ test('compacted versions are garbage-collected while a later deferred deletion i
   assert.ok(keyspace.collectedBytes > 0 && !keyspace.deferred.isEmpty);
 });
 
-test("keys put into a deferred deletion's range are not reported as deleted, and too many of them throttle puts", () => {
+test('a deferred deletion excludes keys that are put into its range later, and too many such keys slow down puts', () => {
   // When disk space is low, puts are not throttled.
   const disk = { availableBytesFor: () => -1, fileBytes: 0 };
   const keyspace = keyspaceInMemory(defaultThresholds, disk);
@@ -206,7 +206,7 @@ test("keys put into a deferred deletion's range are not reported as deleted, and
   assert.deepEqual([deferred.isOverrun, deferred.remaining.length], [false, 2]);
 });
 
-test("many puts into a deferred deletion's range make it start without a compaction, and further puts each advance it", () => {
+test('many puts into the range of a deferred deletion start the deletion early, and each further put removes some keys', () => {
   const keyspace = keyspaceInMemory();
   for (let at = 100; at < 200; at++) runSync(keyspace.put(putOf(`a${at}`)));
   const { deferred, revision } = keyspace;

@@ -16,7 +16,7 @@ function compact(keyspace: Keyspace): void {
   assert.ok(keyspace.isSizeExact);
 }
 
-test('key-value pairs count for less towards the storage quota than they do in etcd', () => {
+test('a key-value pair uses less of the storage quota than it would in etcd', () => {
   const keyspace = keyspaceInMemory();
   runSync(keyspace.put(putOf('k'.repeat(45), 'v'.repeat(16))));
   assert.equal(keyspace.databaseBytes, 101);

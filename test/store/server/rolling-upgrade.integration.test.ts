@@ -78,7 +78,7 @@ test('no member diverges during a rolling upgrade, and all report the same datab
   ]);
 });
 
-test('in a mixed cluster with 0.4.0, lease TTL responses carry a revision, and IPv6 zone addresses are rejected', async () => {
+test('while some members run 0.4.0, lease TTL responses carry a revision, and peer URLs with an IPv6 zone are rejected', async () => {
   const earlier = await earlierVersion(releases['0.4.0']);
   const members = await Members.start(3, [], [earlier, earlier, earlier]);
   await members.kill(0);

@@ -72,7 +72,7 @@ test('a rolling upgrade loses no writes', async () => {
   assert.match(await members.untilEnded(2), /n2 has been a member of the cluster/);
 });
 
-test('a new member that runs an older version does not become a voter, and logs the required version', async () => {
+test('a new member whose version is too old for the cluster logs that, and does not become a voter', async () => {
   const members = await Members.start(1);
   while (!(await haveLevel(members, maxSupportedLevel)));
   members.program = await earlierVersion();

@@ -27,7 +27,7 @@ const assignmentsIn = (text: string): string[] =>
   text.match(/(?<!this|typeof \w+)\.\w+(?= =\s+(async )?(function|\([^()]*\)(: [^=;]+)? =>))/g) ??
   [];
 
-test('the source scan for assignable callbacks finds exactly the hook fields and their assignments', () => {
+test('the source scanner used by these tests finds reassignable callback fields and their assignments, and nothing else', () => {
   const text = `export class Part {
   hold: () => void = () => {};
   onCommand: OnCommand | null = null;

@@ -219,7 +219,7 @@ deepTest(
   },
 );
 
-test('a member or client does not send its CA, whose serial number may be in a CRL', async (t) => {
+test('members and clients omit the CA from the chain that they send, because its serial number may match a CRL entry', async (t) => {
   const list = saveFile('collision.crl', revoke(root, [leaf(root, { serial: root.serial })]));
   const tls = readCertificates(filesOf('peer', [...flags('peer'), `--peer-crl-file=${list}`]));
   const { address } = await startPeer(t, tls);

@@ -66,7 +66,7 @@ test('a partly written PEM file is recognized as truncated', () => {
   assert.equal(isTruncatedPem(whole), false);
 });
 
-test('a PEM revocation list can be commented out with #, but is never silently skipped after any other edit', () => {
+test('a PEM revocation list that is commented out with # is skipped, but a malformed one is an error', () => {
   const [first = '', second = ''] = [old, current].map((it) =>
     pemOf('X509 CRL', revoke(it, [leaf(it)])),
   );

@@ -62,7 +62,7 @@ test('clients cannot make Node.js leak unbounded memory through certificate chai
   assert.equal(call([]), 'is missing');
 });
 
-test('the whole peer certificate chain is always read on a Node.js version that does not leak', () => {
+test('the whole peer certificate chain is always read if the Node.js version can do so without leaking memory', () => {
   const { call } = fakeSockets(false);
   for (let round = 0; round < 30; round++)
     assert.equal(call([leaf(intermediate), intermediate], 1), null);

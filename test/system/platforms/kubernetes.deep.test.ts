@@ -134,21 +134,24 @@ deepTest('Kubernetes runs on the store', async (t) => {
   await api.kill();
   for (const at of [0, 1, 2]) await members.kill(at, 'SIGTERM');
 
-  await t.test('a restored store has all objects, and Kubernetes compacts it', async () => {
-    const restored = await Members.startFromBackup(1, members.dataOf(0));
-    const next = await ApiServer.start([
-      `--etcd-servers=http://${restored.endpoints}`,
-      // Without its cache, Kubernetes reads old versions from the store.
-      ...['--watch-cache=false', '--etcd-compaction-interval=1s'],
-    ]);
-    const list = await next.expect(200, 'GET', maps);
-    assert.deepEqual(namesIn(list), names);
-    await next.expect(201, 'POST', maps, mapOf('later'));
-    const { resourceVersion } = list.metadata;
-    await next.until(
-      410,
-      'GET',
-      `${maps}?resourceVersionMatch=Exact&resourceVersion=${resourceVersion}`,
-    );
-  });
+  await t.test(
+    'a restored store has all Kubernetes objects, and the API server can compact its history',
+    async () => {
+      const restored = await Members.startFromBackup(1, members.dataOf(0));
+      const next = await ApiServer.start([
+        `--etcd-servers=http://${restored.endpoints}`,
+        // Without its cache, Kubernetes reads old versions from the store.
+        ...['--watch-cache=false', '--etcd-compaction-interval=1s'],
+      ]);
+      const list = await next.expect(200, 'GET', maps);
+      assert.deepEqual(namesIn(list), names);
+      await next.expect(201, 'POST', maps, mapOf('later'));
+      const { resourceVersion } = list.metadata;
+      await next.until(
+        410,
+        'GET',
+        `${maps}?resourceVersionMatch=Exact&resourceVersion=${resourceVersion}`,
+      );
+    },
+  );
 });

@@ -31,7 +31,7 @@ function programOf(body: string): string[] {
   return ['--input-type=module', '-e', `import { startStore } from '${entry}';\n${body}`];
 }
 
-test('three nodes keep their state in snapshots and logs', async () => {
+test('three nodes recover their state from snapshots and logs after a restart', async () => {
   const addresses = await freeAddresses('a', 'b', 'c');
   const nodes = Object.keys(addresses);
   for (const total of [50, 100]) {

@@ -21,7 +21,7 @@ test('Frontier prunes dominated search states, even if their bitsets differ only
   }
 });
 
-test('Frontier prunes all dominated search states while it is small, and at least duplicates once it is large', () => {
+test('a small Frontier prunes all dominated search states, and a large one still prunes duplicates', () => {
   const random = seeded(1);
   const randomBitset = (): bigint => {
     const high = BigInt(Math.floor(random() * 4)) << 40n;

@@ -234,7 +234,7 @@ test('readJsonlHistory rejects malformed input, and reports the line', () => {
   }
 });
 
-test('readJsonlHistory rejects a history without operations, with no line number', () => {
+test('readJsonlHistory rejects a history without operations, and the error has no line number', () => {
   for (const lines of [[], [''], ['{"process":"nemesis","type":"info","f":"kill"}']]) {
     assert.throws(
       () => readJsonlHistory(lines),

@@ -332,7 +332,7 @@ for (const { title, history: lines, anomalies, explanation, rules } of scenarios
   });
 }
 
-test('checkKafka lets a very large poll response omit a key', () => {
+test('checkKafka lets a poll response omit a requested key if the response is already very large', () => {
   const findings = (count: number, text: string) => {
     const placed = Array.from({ length: count }, (_, offset) => ({
       offset,
@@ -372,7 +372,7 @@ test('checkKafka counts unpolled messages and offset gaps', () => {
   assert.deepEqual(figures, { keys: 1, acknowledged: 2, polled: 1, unobserved: 1, gaps: 2 });
 });
 
-test('checkKafka lets a final poll omit a key if it returned messages of another key', () => {
+test("checkKafka lets a final poll omit one key's messages if that poll returns messages of another key", () => {
   const [send, other, poll] = history(
     'p0 0-1 send k a @0',
     'p0 2-3 send m b @0',

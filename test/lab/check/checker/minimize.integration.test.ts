@@ -125,7 +125,7 @@ test('a minimized random history becomes linearizable once the originally failin
   assert.ok(found > 100, `only ${found} histories were not linearizable`);
 });
 
-test('deadEndsOf shows where each order of a minimized history fails', () => {
+test('deadEndsOf lists each attempted order of a minimized history, with the operations that cannot follow it', () => {
   const { history } = minimal(
     timeline('|-write 1-| |-cas 1 2-|  |-read 2-|', '               |-cas 1 3----|'),
   );

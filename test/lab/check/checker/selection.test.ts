@@ -17,7 +17,7 @@ const [soon, later, last] = inFlightStepsOf(
 );
 const inFlightSteps = [last, soon, later];
 
-test('selectMostPromising first drops the search state that has not linearized the next operation to complete', () => {
+test('selectMostPromising first drops the search state that has not yet linearized the earliest-completing operation', () => {
   const missingSoon = configurationWith({ done: later.bit | last.bit });
   const missingLater = configurationWith({ done: soon.bit | last.bit });
   const missingLast = configurationWith({ done: soon.bit | later.bit });

@@ -190,7 +190,7 @@ const tamperings: { readonly [rule: string]: Tampering } = {
       matchIndex: message.matchIndex + 1000,
     }),
   ),
-  'a response echoes only a round that was received': tamperWithMessage(
+  'a follower echoes only a heartbeat round that it has received': tamperWithMessage(
     'appendResponse',
     (message) => ({
       ...message,
@@ -359,15 +359,18 @@ test('the specification detects a disk that restores truncated entries', () => {
   assert.equal(violatedRule({}, revive), restartRule);
 });
 
-deepTest('the specification allows a snapshot that was reported as failed to be on disk', () => {
-  let failures = 0;
-  const fail = (world: World): void => {
-    for (const node of world.nodes.filter(({ isSaving }) => isSaving)) {
-      failures++;
-      node.failStorage();
-      node.crash(0, 1);
-    }
-  };
-  assert.equal(violatedRule({}, fail), 'none');
-  assert.ok(failures > 20, `only ${failures} snapshot writes failed`);
-});
+deepTest(
+  'the specification allows a snapshot to be on disk even though its write was reported as failed',
+  () => {
+    let failures = 0;
+    const fail = (world: World): void => {
+      for (const node of world.nodes.filter(({ isSaving }) => isSaving)) {
+        failures++;
+        node.failStorage();
+        node.crash(0, 1);
+      }
+    };
+    assert.equal(violatedRule({}, fail), 'none');
+    assert.ok(failures > 20, `only ${failures} snapshot writes failed`);
+  },
+);

@@ -94,7 +94,7 @@ test('a kafka client polls from offset 0, continues where its last poll ended, a
   for (const f of kafka.functions) assert.ok((counts.get(f) ?? 0) > 50, `${f}: ${counts.get(f)}`);
 });
 
-test("a replaced kafka client does not inherit its predecessor's state", () => {
+test('a kafka client that replaces an earlier one does not inherit its poll offsets', () => {
   const { load } = warmedUpWorkload();
   load.replaceProcess(1);
   const asked = Array.from({ length: 20 }, () => load.next(1));
@@ -102,7 +102,7 @@ test("a replaced kafka client does not inherit its predecessor's state", () => {
   assert.deepEqual([...new Set(polls.map((it) => JSON.stringify(it)))], ['{}']);
 });
 
-test('in the final phase, one kafka client per node polls all keys until a poll is empty', () => {
+test('in the final phase, one kafka client per node polls all keys until a poll returns no messages', () => {
   const { load, answer, sent } = warmedUpWorkload();
   const finalOperations = kafka.final?.(setup, load);
   assert.ok(finalOperations !== undefined);

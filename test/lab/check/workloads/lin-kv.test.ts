@@ -14,7 +14,7 @@ const read: Operation = { f: 'read', key: 7, value: null };
 const write: Operation = { f: 'write', key: 7, value: 3 };
 const cas: Operation = { f: 'cas', key: 7, value: [1, 2] };
 
-test('each lin-kv group of 2n clients has n readers and n writers, whatever the concurrency', () => {
+test('with n nodes, lin-kv splits the clients into groups of n readers and n writers, whatever the concurrency', () => {
   for (const [nodes, concurrency] of [
     [3, 6],
     [3, 12],

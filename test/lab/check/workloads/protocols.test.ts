@@ -202,7 +202,7 @@ test('echo requests carry strings, and unique-ids requests carry no value', () =
   for (const { value } of generateOperations('unique-ids', 10)) assert.equal(value, null);
 });
 
-test('set and counter clients each do one final read, unlike those of other workloads', () => {
+test('in the set and counter workloads each client does one final read; lin-kv, echo and unique-ids have no final read', () => {
   for (const name of ['g-set', 'broadcast', 'g-counter', 'pn-counter']) {
     const final = workload(name).final?.(setup(), workload(name).create(setup()));
     for (let client = 0; client < 4; client++) {

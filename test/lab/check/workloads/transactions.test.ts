@@ -64,7 +64,7 @@ test('transaction workloads write unique values to each key, and retire a key af
   assert.ok(open.length <= 5, 'at most keyCount keys are active');
 });
 
-test('KeyPool picks keys with an exponential distribution, each half as often as the next', () => {
+test('KeyPool picks each key about twice as often as the key before it', () => {
   const steps = generateTransactions(txnListAppend, 4000, {
     keyCount: 4,
     maxWritesPerKey: 1_000_000,

@@ -121,7 +121,7 @@ test('workloads compare and print integers independently of their JSON notation'
   ]);
 });
 
-test('a node whose output the harness has stopped reading is not required to answer a final read', () => {
+test('a node need not answer a final read if the harness has stopped reading its output', () => {
   const builder = new HistoryBuilder().ok(1, 'add', 7).silenced('n1').final(0, [7]);
   const { verdict } = builder.completes(1, { ...read, final: true }, timedOut).check('g-set');
   assert.equal(verdict, 'valid');
@@ -201,7 +201,7 @@ test('counter workloads report a wrong sum with the acknowledged sum and the pos
   ]);
 });
 
-test('final reads that disagree on an indeterminate add are reported, but are not invalid', () => {
+test('if final reads disagree only about an indeterminate add, the verdict is unknown rather than invalid', () => {
   const builder = new HistoryBuilder()
     .completes(1, { f: 'add', key: null, value: 3 }, timedOut)
     .ok(0, 'add', 1);

@@ -110,7 +110,7 @@ test('LogReader tolerates messages to stopped nodes during teardown', () => {
   assert.deepEqual(counts(`${start}\n${end}\n${broken}`), [1, 0]);
 });
 
-test('LogReader tolerates replies to closed clients from a node that restarts at the very end', () => {
+test('LogReader does not blame a node that restarts at the end of a run for replying to clients that have closed', () => {
   const late = file(
     'WARN',
     'n1 stdout',

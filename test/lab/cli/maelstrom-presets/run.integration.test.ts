@@ -45,7 +45,7 @@ test('maelstrom/run fails on an unknown verdict, and prints the reason', async (
   assert.equal(table(stdout)[0]?.[5], 'unknown');
 });
 
-test('maelstrom/run fails on a valid run with a warning about a node', async (t) => {
+test('maelstrom/run fails if Maelstrom warns about a node, even if the verdict is valid', async (t) => {
   const { status, stdout } = await new FakeInstallation(t).run(['tutorial'], {
     fake: 'node-warning',
   });

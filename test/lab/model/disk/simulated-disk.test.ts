@@ -172,7 +172,7 @@ test('a process has exclusive use of the disk until it releases it or crashes', 
   await mountDisk(disk).acquire();
 });
 
-test('a full disk fails a write after storing part or none of it, but allows overwrites', async () => {
+test('on a full simulated disk, an append fails and may be partly stored, but an overwrite succeeds', async () => {
   const texts = new Set<string | null>();
   for (let seed = 1; seed <= 40; seed++) {
     const { disk } = create({}, seed);
@@ -315,7 +315,7 @@ test('unsynced data on a simulated disk survives when only the process is killed
   assert.equal(await textOf(disk, 'log'), 'abc');
 });
 
-test('after a process kill, data whose sync failed is still readable but is not written again', async () => {
+test('after a process kill, data whose sync failed is still readable, but a later sync does not make it durable', async () => {
   const { disk } = create({ lostWrites: 1 });
   const file = await durableFile(mountDisk(disk), 'log', 'abc');
   disk.faults = { ...noFaults, syncFailure: 1, lostWrites: 1 };

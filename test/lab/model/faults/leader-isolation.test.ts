@@ -30,7 +30,7 @@ function start(leaders: readonly Leader[] | null) {
   return { clock, actions, cancel };
 }
 
-test('the latest leader is isolated until another node is elected, however long elections take', async () => {
+test('leader isolation cuts off the leader with the highest term, and lasts until another node is elected', async () => {
   const leaders: Leader[] = [];
   const { clock, actions, cancel } = start(leaders);
   await clock.advance(60_000);

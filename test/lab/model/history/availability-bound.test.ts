@@ -176,7 +176,7 @@ test('requests count as unanswerable while a majority of the nodes is down', () 
   );
 });
 
-test('a request counts as neither answerable nor unanswerable if its quorum needs a restarting node', () => {
+test('the answerability of a request is uncertain if the quorum depends on a node that is still restarting', () => {
   const faults = [
     [100, kill('n1', 'n2')],
     [1150, start('n1', 'n2')],
@@ -237,7 +237,7 @@ test('requests count as unanswerable if their node is paused for longer than the
   );
 });
 
-test('a blocked request counts as answerable only if the partition heals two round trips before its deadline', () => {
+test('a request blocked by a partition counts as answerable only if two round trips remain after the partition heals', () => {
   const healedAt = (ms: number): string[] =>
     attainability({
       latencyMs: 20,
@@ -289,7 +289,7 @@ for (const [what, isAnswer, completion] of answers) {
   });
 }
 
-test('availabilityBound totals answerable and unanswerable requests, and groups missed ones into bursts', () => {
+test('availabilityBound counts answerable and unanswerable requests, and groups unanswered answerable ones into bursts', () => {
   const faults = [
     [100, cut({ n0: ['n1', 'n2'] })],
     [1500, healed],

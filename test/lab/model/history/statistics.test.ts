@@ -121,7 +121,7 @@ test('run statistics count kills, pauses and restarts per node, and include rest
   assert.equal(computeStatistics([], noMessages, functions).faults.restartMs, null);
 });
 
-test('the longest gap without a successful operation includes the start and end of the run', () => {
+test('the longest gap between successful operations may begin at the start of the run or extend to its end', () => {
   const longest = (...okMs: number[]) => {
     const history = new History();
     for (const ms of okMs) {

@@ -165,7 +165,7 @@ test('a killed node is restarted with the same arguments and environment, and re
     );
   }));
 
-test('after a node replies to a client that has left the network, the harness silently ignores its further output', () =>
+test('the harness ignores all further output of a node that has replied to a client that no longer exists', () =>
   withCluster(['n1', 'n2'], async (scripted) => {
     const { client } = scripted;
     const late = JSON.stringify({

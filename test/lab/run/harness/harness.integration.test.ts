@@ -191,7 +191,7 @@ test('a node that rejects init aborts the run', async () => {
   assert.match(ended.stdout, /node n0 answered init with .*I would rather not/);
 });
 
-test('a run with too few successful operations is unknown, not valid', async () => {
+test('a run with too few successful operations gets the verdict unknown instead of valid', async () => {
   const flags = ['--node-count', '1', '--time-limit', '0.3', '--rate', '0'];
   const ended = await runHarnessUntil(linKv, flags, [], () => true);
   assert.equal(ended.status, 2, ended.stdout);

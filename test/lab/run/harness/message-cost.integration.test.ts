@@ -11,7 +11,7 @@ import { createRandom } from '../../../../src/raft/index.ts';
 import { realClock } from '../../../../src/replica/index.ts';
 import { linKv, nodeProgram, resultsOf, runHarnessUntil, store } from './run-harness.ts';
 
-test('--message-cost delays reading node output until the CPU cost of earlier messages has been spent, and loses none if the node is killed', async () => {
+test("--message-cost delays reading a node's output while earlier messages use CPU time, and a kill loses no output", async () => {
   const directory = mkdtempSync(join(store, 'logs-'));
   const network = new MaelstromNetwork({
     clock: realClock,

@@ -105,31 +105,37 @@ describe('the harness detects seeded bugs in transaction and kafka nodes', {
   }
 });
 
-deepTest('kafka: a snapshot that is restored without its last messages is detected', async () => {
-  const flags = ['--time-limit', '4', '--rate', '300', '--seed', '4'];
-  const faults = ['--nemesis', 'partition', '--nemesis-interval', '0.5'];
-  const ended = await runWorkload(
-    'kafka',
-    nodeProgram('broken-logs'),
-    [...flags, ...faults],
-    ['short-restore'],
-    detected(/inconsistent-offsets/),
-  );
-  assert.equal(ended.status, 1, ended.stdout);
-  assert.match(ended.stdout, /inconsistent-offsets/);
-});
+deepTest(
+  'kafka: the harness detects a node that loses its last messages when it restores a snapshot',
+  async () => {
+    const flags = ['--time-limit', '4', '--rate', '300', '--seed', '4'];
+    const faults = ['--nemesis', 'partition', '--nemesis-interval', '0.5'];
+    const ended = await runWorkload(
+      'kafka',
+      nodeProgram('broken-logs'),
+      [...flags, ...faults],
+      ['short-restore'],
+      detected(/inconsistent-offsets/),
+    );
+    assert.equal(ended.status, 1, ended.stdout);
+    assert.match(ended.stdout, /inconsistent-offsets/);
+  },
+);
 
-deepTest('kafka: a committed offset may decrease unless linearizability is required', async () => {
-  const flags = ['--time-limit', '2', '--rate', '400', '--seed', '4'];
-  const lax = await runWorkload('kafka', nodeProgram('broken-logs'), flags, ['commit-back']);
-  assert.equal(lax.status, 0, lax.stdout);
-  const strict = [...flags, '--consistency-models', 'linearizable'];
-  const anomaly = /committed-backwards/;
-  const program = nodeProgram('broken-logs');
-  const ended = await runWorkload('kafka', program, strict, ['commit-back'], detected(anomaly));
-  assert.equal(ended.status, 1, ended.stdout);
-  assert.match(ended.stdout, anomaly);
-});
+deepTest(
+  'kafka: a committed offset that decreases is an anomaly only if linearizability is required',
+  async () => {
+    const flags = ['--time-limit', '2', '--rate', '400', '--seed', '4'];
+    const lax = await runWorkload('kafka', nodeProgram('broken-logs'), flags, ['commit-back']);
+    assert.equal(lax.status, 0, lax.stdout);
+    const strict = [...flags, '--consistency-models', 'linearizable'];
+    const anomaly = /committed-backwards/;
+    const program = nodeProgram('broken-logs');
+    const ended = await runWorkload('kafka', program, strict, ['commit-back'], detected(anomaly));
+    assert.equal(ended.status, 1, ended.stdout);
+    assert.match(ended.stdout, anomaly);
+  },
+);
 
 deepTest(
   'transactions whose reads bypass the Raft log pass the weaker serializable model',

@@ -67,7 +67,7 @@ test('the times of logged role changes are independent of the time zone, even if
   }
 });
 
-test('role parsing ignores unrelated lines, long lines, CRLF and changes after the run', () => {
+test('parsing roles from node logs handles long lines and CRLF, and ignores unrelated lines and changes after the run', () => {
   const crlf = (text: string): string => text.replaceAll('\n', '\r\n');
   const run = runWith({
     'jepsen.log': crlf,

@@ -47,7 +47,7 @@ for (const fault of ['wipe', 'rollback', 'clone', 'stranger'] as const) {
   });
 }
 
-test("a member's exit counts as a rejection by the cluster only if it logged a known fatal error", () => {
+test("the store test treats a member's exit as a rejection by the cluster only if the member logged a known fatal error", () => {
   const refuses = (level: string, reason: string) => isRejection(JSON.stringify({ level, reason }));
   assert.ok(refuses('fatal', 'n1 runs on an older copy of its directory: it has acknowledged'));
   assert.ok(!refuses('warn', 'n1 runs on an older copy of its directory: it has acknowledged'));

@@ -19,7 +19,7 @@ test('the final key check reports an acknowledged write that is missing or has a
   ]);
 });
 
-test('the final key check reports a key from the foreign cluster', () => {
+test('the final key check reports a key that was written to a different cluster', () => {
   assert.deepEqual(check({ 'kept/0': 2, 'kept/1': 3, 'stranger/7': 4 }), [
     'n1 has a key of the other cluster: stranger/7',
   ]);

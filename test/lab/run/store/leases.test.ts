@@ -34,7 +34,7 @@ test('the lease checker allows expiry only after the TTL, with all keys deleted 
   );
 });
 
-test('the lease checker requires a renewal at the deadline to restore the full TTL', () => {
+test('the lease checker requires a lease that is renewed just as it expires to last for another full TTL', () => {
   const renewed = (deletedMs: number): string =>
     lease((times) => {
       deleteKeys(times, deletedMs);
@@ -86,7 +86,7 @@ test('the lease checker verifies the reported keys and remaining TTL of a lease'
   assert.match(check(5, ['a']), /was reported to have the keys a/);
 });
 
-test("the lease checker ignores a deletion caused by the key's previous lease", () => {
+test("the lease checker does not attribute a key's deletion under an earlier lease to its current lease", () => {
   const times = new LeaseTimes();
   const change = (value: string | null, revision: number, nowMs: number): void =>
     times.recordEvent(

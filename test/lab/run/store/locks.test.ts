@@ -27,6 +27,6 @@ test('the lock checker requires mutual exclusion and FIFO order', () => {
   }
 });
 
-test('the lock checker reports no overlap for a client whose lease had expired before it received the lock', () => {
+test('the lock checker does not count a client as a lock holder if its lease expired before it received the lock', () => {
   assert.deepEqual(checkLocks([first, { ...second, fromMs: 25, untilMs: 20 }], events), []);
 });

@@ -188,7 +188,7 @@ test('the diagram shows the first 100 nodes, and counts the omitted ones', () =>
   assert.deepEqual(arrows(model), ['n99>n2 a 1..1 inFlight']);
 });
 
-test('the diagram truncates long values, and counts them', () => {
+test('the diagram truncates long message values, and counts how many it has truncated', () => {
   const data = diagramData(header, [send(1, 0, 'n1', 'n2', { type: 'a', text: 'x'.repeat(9000) })]);
   assert.equal(data.leftOut.contents, 1);
   const model = new Model(data);
@@ -244,7 +244,7 @@ test('without network events, sends and receives are matched by content in FIFO 
   ]);
 });
 
-test('the diagram draws a message held for a disk write once the write is durable, but not after a crash', () => {
+test('the diagram draws a message that waits for a disk write when the write is durable, and omits it after a crash', () => {
   const vote = { kind: 'voteResponse', from: 'n2', to: 'n1', term: 1, granted: true };
   const model = modelOf([
     drain(1, 'n2', [{ kind: 'persist', token: 1, messages: [vote] }]),

@@ -306,7 +306,7 @@ test('the report lists faults with a legend, and leaders with their terms', () =
   assert.doesNotMatch(withoutFaults, /<h2>Faults|<i class="swatch|<h2>Missed|<h2>Leaders/);
 });
 
-test('the report explains why roles are unknown', () => {
+test('the report gives the reason if it cannot show the Raft roles of the nodes', () => {
   const html = renderReport(
     reportOf({
       nodes: ['n0'],

@@ -20,7 +20,7 @@ function role(timeMs: number, node: string, name: string, term: number): TraceEv
   return { timeMs, kind: 'role', node, role: name, term, leader, reason: 'why' };
 }
 
-test('a report shows a role until the next role, a crash or the end of the run, but not before time 0', () => {
+test('in a report, a role starts no earlier than time 0, and lasts until the next role, a crash or the end of the run', () => {
   const { roles } = summarize([
     role(-5, 'n0', 'follower', 1),
     role(10, 'n0', 'preCandidate', 1),
@@ -42,7 +42,7 @@ test('a report shows a role until the next role, a crash or the end of the run, 
   assert.equal(spansOf('n2'), undefined);
 });
 
-test('a report ends a partition at the next one, kills and pauses per node, and instant faults at once', () => {
+test('in a report, a partition lasts until the next one, kills and pauses end per node, and instant faults have no duration', () => {
   const fault = (timeMs: number, name: string, phase: 'begin' | 'end' | 'moment', of: string[]) =>
     ({ timeMs, kind: 'fault', fault: name, phase, nodes: of, text: of.join(' ') }) as const;
   const { faults, conditions } = summarize([

@@ -113,7 +113,7 @@ test('the history check rejects a command that takes effect twice', () => {
   assert.equal(check([1, 1], [{ ask: 1, add: 1 }]), 'a command takes effect once');
 });
 
-test('the history check applies a retried command once, but accepts the log index of the retry in its response', () => {
+test('the history check counts a retried command once, even if its response names the log index of the retry', () => {
   const log = [addition(1, 1), addition(2, 2), addition(1, 1)];
   const ask = [
     { ask: 1, add: 1 },
@@ -127,7 +127,7 @@ test('the history check applies a retried command once, but accepts the log inde
   );
 });
 
-test('the history check ignores a command with an unknown session or an outdated sequence number', () => {
+test('the history check treats a log entry with an unknown session or an outdated sequence number as having no effect', () => {
   const rejected = [{ ask: 1, add: 1 }, { refuse: 1 }];
   assert.equal(check([addition(1, 1, 1, 9)], rejected), 'valid');
   assert.equal(

@@ -76,7 +76,7 @@ test('SimulatedFileStore recovers acknowledged writes after a crash', async () =
   assert.deepEqual(durable, [1, 2]);
 });
 
-test('SimulatedFileStore reports unacknowledged writes that survive a crash as durable', async () => {
+test('after a crash, SimulatedFileStore reports surviving writes as durable even if they were never acknowledged', async () => {
   const kept = new Set<number>();
   for (let seed = 1; seed <= 60; seed++) {
     const { store, clock, load, save, durable, events } = create({ diskMs: 10 }, seed);

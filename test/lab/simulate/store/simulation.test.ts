@@ -32,7 +32,7 @@ async function assertUsesExemption(exemption: Exemption, overrides: PlanOverride
 }
 
 integrationTest(
-  'a member whose keys have diverged repairs itself once all added members have started',
+  'in the simulator, a diverged member repairs itself once a member that was added but never started is started',
   () =>
     assertUsesExemption('absentMember', {
       ...selfRepairPlan,

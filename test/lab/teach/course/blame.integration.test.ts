@@ -11,7 +11,7 @@ for (const mistake of mistakes.filter(({ stage }) => stage <= 11)) {
   test(`course stage ${stage} reports ${rule} if ${name}`, () => assertReportsRule(mistake));
 }
 
-test('each grader rule for single-node tests is triggered by a seeded mistake in the stage that introduces the rule', () => {
+test('each single-node grader rule has a seeded mistake that violates it, in the stage that introduces the rule', () => {
   const uncovered = Object.values(rules).filter(
     ({ name, stage }) => !mistakes.some((it) => it.rule === name && it.stage === stage),
   );

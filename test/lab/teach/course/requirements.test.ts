@@ -38,7 +38,7 @@ test('every seeded mistake quotes exactly one sentence of the course pages', () 
   );
 });
 
-test('every sentence listed as a non-requirement is on a course page, and no seeded mistake quotes it', () => {
+test('each sentence in nonRequirements appears on a course page, and is not quoted by any seeded mistake', () => {
   assert.deepEqual(
     nonRequirements.filter((it) => !sentences.includes(it) || isQuoted(it)),
     [],

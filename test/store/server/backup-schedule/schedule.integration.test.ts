@@ -25,7 +25,7 @@ test('the format of backup file names is stable', () => {
     assert.equal(parseBackupName(other), null);
 });
 
-test('scheduled backups are taken at startup and at each interval, are private to their owner, and the newest are kept', async (t) => {
+test('scheduled backups run at startup and at each interval, only their owner can read them, and old ones are deleted', async (t) => {
   const fixture = new ScheduleFixture(t);
   const { schedule, problems } = fixture.start();
   await fixture.advance(45 * minute);
@@ -136,7 +136,7 @@ test('a corrupt backup is reported and replaced, and does not count towards rete
   assert.deepEqual([...problems], []);
 });
 
-test('a backup with a read error is replaced, but not reported as corrupt', async (t) => {
+test('a new backup is taken if the last one cannot be read, and the read error is not reported as corruption', async (t) => {
   const fixture = new ScheduleFixture(t);
   const first = fixture.start();
   await fixture.advance(minute);
@@ -261,7 +261,7 @@ test('a backup path that is not a directory is reported until it is fixed', asyn
   assert.deepEqual([fixture.numbers, [...problems]], [[1], []]);
 });
 
-test('a hanging backup directory aborts the backup, and gets no further I/O until it responds', async (t) => {
+test('a backup is aborted if its directory hangs, and no further I/O is issued until the directory responds', async (t) => {
   const fixture = new ScheduleFixture(t);
   const resolvers: ((bytes: number) => void)[] = [];
   const { member, problems } = fixture.start({

@@ -65,7 +65,7 @@ for (const tokens of ['simple', `jwt,sign-method=HS256,priv-key=${secret},ttl=1h
   });
 }
 
-test("etcd's client is forced to re-authenticate when it watches with another member's token", async () => {
+test("a watch from etcd's client with another member's token fails with UNAVAILABLE, so that the client logs in again", async () => {
   const store = await startWithoutQuorum();
   const token = await logIn(store);
   await store.members.restart(1);

@@ -63,7 +63,7 @@ test('a backup is the state at one revision, however much is written meanwhile',
   }
 });
 
-test('a member whose linearizable read times out sends a backup of its local state, exactly once', async () => {
+test('if the linearizable read for a backup times out, the member sends one backup of its local state instead', async () => {
   let isBusy = false;
   let ready: (() => void) | null = null;
   const wait = (): Promise<void> | null =>

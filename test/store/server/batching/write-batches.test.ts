@@ -202,7 +202,7 @@ test('a small write does not overtake a medium one that was sent just before it'
   assert.deepEqual(await responses, [2, 3]);
 });
 
-test('the key deletion after a failed Lock call does not wait behind queued writes from the same connection', async (t) => {
+test('a failed Lock call deletes its key without waiting for other queued writes from the same connection', async (t) => {
   const { member, machine, log, put, sizes } = setUp();
   machine.apply(commandOf(commandKinds.leaseGrant, leaseGrantRequest.encode({ ID: 7n, TTL: 60 })));
   t.mock.method(member, 'query', (_: unknown, call: RequestContext) =>
@@ -330,7 +330,7 @@ const putCommand = (fields: Partial<PutRequest>): Uint8Array =>
 const deletionOf = (key: string): Uint8Array =>
   commandOf(commandKinds.delete, deleteRangeRequest.encode({ key, rangeEnd: `${key}9` }));
 
-test('small range deletions in one write batch are deferred once their total key count exceeds the limit', async () => {
+test('once the range deletions in a write batch together exceed the key limit, further small deletions are deferred', async () => {
   const { state, machine, apply } = await openMachine();
   const keys = [...'abcde'].flatMap((prefix) => [`${prefix}1`, `${prefix}2`]);
   await apply(keys.map((key) => putCommand({ key })));
@@ -363,7 +363,7 @@ test('a write batch is applied synchronously, but yields to the event loop if it
   await state.close();
 });
 
-test('batch results beyond the size limit are omitted, except for the first', () => {
+test('a write batch omits results that exceed the size limit, but always includes its first result', () => {
   const results = new BatchResult(Uint8Array.of(commandKinds.batch), {
     ...defaultThresholds,
     resultBytes: 3,
@@ -420,18 +420,23 @@ integrationTest(
   },
 );
 
-integrationTest('a member opens a log that contains the legacy multi-put command', async () => {
-  const members = await Members.startOnCopy(repositoryFile('test/store/server/member-of-level-2'));
-  const client = await StoreClient.of(members);
-  const { kvs, revision } = await client.all();
-  client.close();
-  assert.equal(revision, 6);
-  assert.deepEqual(
-    kvs.map(({ key, value, modRevision, version }) => [key, value, modRevision, version]),
-    [
-      ['key 0', 'value 3', 5, 2],
-      ['key 1', 'value 4', 6, 2],
-      ['key 2', 'value 2', 4, 1],
-    ],
-  );
-});
+integrationTest(
+  'a member can start from a log that contains the legacy multi-put command',
+  async () => {
+    const members = await Members.startOnCopy(
+      repositoryFile('test/store/server/member-of-level-2'),
+    );
+    const client = await StoreClient.of(members);
+    const { kvs, revision } = await client.all();
+    client.close();
+    assert.equal(revision, 6);
+    assert.deepEqual(
+      kvs.map(({ key, value, modRevision, version }) => [key, value, modRevision, version]),
+      [
+        ['key 0', 'value 3', 5, 2],
+        ['key 1', 'value 4', 6, 2],
+        ['key 2', 'value 2', 4, 1],
+      ],
+    );
+  },
+);

@@ -27,7 +27,7 @@ const rejoiningMembersJson = `{"checksum":"78334cde",
 }
 `;
 
-test('a missing cluster.json counts as corruption only after a rejoining member has published its name and URLs', () => {
+test('a rejoining member treats a missing cluster.json as corruption only once it has published its name and URLs', () => {
   const stored = readBootstrap(
     { dataDir: 'data' },
     { ...realFiles, read: () => rejoiningMembersJson },

@@ -52,7 +52,7 @@ for (const [url, more, minutes] of [
   });
 }
 
-test('a rejoining member is not matched by name in a cluster with a different --initial-cluster-token', () => {
+test('a rejoining member does not adopt the identity of a same-named member if --initial-cluster-token differs', () => {
   const member = { node: 'a', name: 'a', peerURLs: ['http://a.test:2380'], hasStarted: true };
   const found = { cluster: 'test', isNewest: true, first: ['a'], members: [member] };
   const line = '--name a --initial-cluster a=http://a.live:2380 --initial-cluster-state existing';

@@ -35,7 +35,7 @@ test('two clusters stay intact when one reuses a peer address of the other', asy
   assert.notEqual(headerA.member_id, headerB.member_id);
 });
 
-test('a member started on a stale copy of its data directory exits with advice, and can still start on the current one', async () => {
+test('a member exits with advice if started on a stale copy of its data directory, and still starts on the original', async () => {
   const members = await Members.start(3);
   const [own, copy] = [members.dataOf(2), `${members.dataOf(2)}.copy`];
   await members.kill(2);
@@ -76,7 +76,7 @@ test('a wiped member rejoins by itself with a new ID, also at a new address', as
   assert.deepEqual(await keysAt(members.ports[2]), ['x']);
 });
 
-test('a wiped initial member whose flags list only itself abandons its empty cluster and rejoins the existing one', async () => {
+test('a wiped initial member that has bootstrapped an empty cluster of its own can rejoin its original cluster', async () => {
   const members = await Members.start(1, ['--strict-reconfig-check=false']);
   await members.add();
   await members.add();

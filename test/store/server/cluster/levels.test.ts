@@ -98,7 +98,7 @@ test('a command above the message size limit of an older member is rejected', as
   assert.match(await put('v'.repeat(16 * 2 ** 20)), /etcdserver: not capable/);
 });
 
-test('adding a member cancels a concurrent feature level increase, because it may run an older version', () => {
+test('adding a member cancels a concurrent feature level increase, because the new member may run an older version', () => {
   const roster = new Roster();
   roster.change({ kind: 'add', node: 'b', peerURLs: ['http://b:1'], isLearner: false });
   roster.raise({ level: 1, members: ['a'] });

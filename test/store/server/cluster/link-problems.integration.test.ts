@@ -170,7 +170,7 @@ test('each simulated peer connection error yields the matching advice for the op
   }
 });
 
-test('a rejected peer connection is classified correctly, whatever names its error message contains', () => {
+test('a rejected peer connection gets the right advice even if a name in the error message resembles another error', () => {
   for (const name of ['a', 'certificate has expired', 'timed out', 'too old', 'the caller']) {
     for (const [reason, remedy] of [
       [`this is node ${name}, and not b`, /leads to the wrong member/],

@@ -36,7 +36,7 @@ test('the leader adds a requested member that is missing from the Raft configura
   assert.deepEqual(await learnersAfter(() => {}), ['b']);
 });
 
-test('a leader that has not applied a removal yet does not add that member again', async () => {
+test('a leader does not re-add a removed member just because it has not yet applied the removal', async () => {
   const remove = (roster: Roster): void => roster.change({ kind: 'remove', node: 'b' });
   assert.deepEqual(await learnersAfter(remove), []);
 });

@@ -49,11 +49,11 @@ const storedAfter = `{
   "isOutvoted": true
 }`;
 
-test('after migration from etcd, a member with a different log joins a majority that has all its committed entries', () => {
+test('after migration from etcd, a member whose log differs joins the majority if they have all its committed entries', () => {
   assert.deepEqual(bootstrapIfOutvoted(local, [majority]), read(storedAfter));
 });
 
-test('after migration from etcd, a member keeps its state unless a majority is known to have its committed entries', () => {
+test('after migration from etcd, a member keeps its own state unless it knows that a majority has its committed entries', () => {
   for (const other of [
     { isNewest: false },
     { cluster: local.cluster },

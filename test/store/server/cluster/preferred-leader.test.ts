@@ -70,7 +70,7 @@ test('the preferred leader doubles its backoff after each request, and resets it
   assert.deepEqual(requestTimes, [2000, 6000, 14_000, 30_000, 632_000]);
 });
 
-test('after move-leader, the preferred leader stops requesting leadership until it has led again', async () => {
+test('after move-leader, the preferred leader does not request leadership until it has become leader some other way', async () => {
   const { clock, status, asks: requestTimes, preference } = setUp();
   preference.recordManualTransfer();
   await clock.advance(600_000);

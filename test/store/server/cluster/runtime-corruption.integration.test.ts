@@ -135,7 +135,7 @@ test('a corrupt leader transfers leadership, is not ready, and heals after a res
   assert.deepEqual([await keysAt(a.port), await alarmsAt(b)], [['kept'], []]);
 });
 
-test('if a second member turns out to be corrupt during a repair, neither quarantines its files until the operator acts', async (t) => {
+test('if a repair reveals that a second member is corrupt, neither member quarantines its files until the operator acts', async (t) => {
   const [a, b, c] = await threeMembers(t);
   const unscrubbed = { ...rejoin, scrubPauseMs: 1e9 };
   await Promise.all([a.start(rejoin), b.start(unscrubbed), c.start(rejoin)]);
@@ -155,7 +155,7 @@ test('if a second member turns out to be corrupt during a repair, neither quaran
   for (const { port } of [a, b, c]) assert.deepEqual(await keysAt(port), ['kept', 'later']);
 });
 
-test("a member whose keys diverge repairs itself once, even if its directory also holds etcd's files", async (t) => {
+test("a member whose keys have diverged needs only one self-repair, even if its directory also holds etcd's files", async (t) => {
   const [a, b, c] = await threeMembers(t);
   let isFaulty = true;
   /** Changes a key in memory, before a checksum covers it. */

@@ -62,7 +62,7 @@ test('a member with a corrupt log recommends --rejoin, and repairs itself when g
   assert.ok(readFileSync(join(folder, segment)).equals(damaged));
 });
 
-test('two corrupt members of three quarantine no files until one of them is intact again', async () => {
+test('if two of three members are corrupt, neither quarantines its files until one of them is intact again', async () => {
   const members = await startWithKeys(3, ['--rejoin']);
   const paths = [1, 2].map((at) => join(members.dataOf(at), segment));
   await Promise.all([members.kill(1), members.kill(2)]);
@@ -95,7 +95,7 @@ test('a corrupt single member keeps its files, and recommends restoring a backup
   );
 });
 
-test('a member heals at most three times a day, unless the operator deletes the quarantine folder', async () => {
+test('a member repairs itself at most three times a day, unless the operator deletes the quarantine folder', async () => {
   const members = await startWithKeys(3, ['--rejoin']);
   const directory = members.dataOf(2);
   await members.kill(2);
@@ -113,7 +113,7 @@ test('a member heals at most three times a day, unless the operator deletes the 
   assert.equal((await keysAt(members.ports[2])).length, 20);
 });
 
-test('a corrupt log in --wal-dir is quarantined inside that directory, and stays linked to the quarantined data directory', async () => {
+test('a corrupt log is quarantined inside --wal-dir, and wal verify finds it from the quarantined data directory', async () => {
   const members = await startWithKeys(3, ['--rejoin']);
   const walDir = join(members.directory, 'wal');
   await members.kill(2);
@@ -133,7 +133,7 @@ test('a corrupt log in --wal-dir is quarantined inside that directory, and stays
   assert.match(stdout, /0000000001\.wal.*byte \d+/);
 });
 
-test('a corrupt voter in a two-member cluster does not claim that it will heal, and each suggested remedy works', async () => {
+test('a corrupt voter in a two-member cluster does not promise self-repair, and each remedy that it suggests works', async () => {
   const members = await startWithKeys(2, ['--rejoin']);
   const state = join(members.dataOf(1), 'cluster.json');
   await members.kill(1);
@@ -155,7 +155,7 @@ test('a corrupt voter in a two-member cluster does not claim that it will heal, 
   assert.equal((await keysAt(members.ports[1])).length, 20);
 });
 
-test('the doctor reports quorum loss after members are wiped in quick succession, and an old data directory restores the quorum', async () => {
+test('the doctor reports quorum loss if two of three members are wiped, and restoring one old data directory fixes it', async () => {
   const members = await startWithKeys(3, ['--rejoin']);
   await Promise.all([members.kill(1), members.kill(2)]);
   for (const at of [1, 2]) {

@@ -67,7 +67,7 @@ for (const size of [3, 5]) {
   }
 }
 
-test('a member with a long catch-up publishes its name only once, and then serves requests', async () => {
+test('a member that takes long to catch up publishes its name only once, and then becomes ready', async () => {
   const cluster = await WanCluster.bootstrap({
     size: 3,
     flags: ['--preferred-leader=n1'],

@@ -22,7 +22,7 @@ test('a single-member cluster may have several URLs', () => {
   assert.deepEqual([...flags.initialCluster], [['default', urls]]);
 });
 
-test('a joining member accepts an --initial-cluster that lists another added member without a name', () => {
+test('a joining member accepts an --initial-cluster in which another newly added member has no name yet', () => {
   const flags = ['--name=n3', '--initial-cluster=n1=http://h:1,=http://h:2,n3=http://h:3'];
   const joining = parseMemberFlags([...flags, '--initial-cluster-state=existing'], {});
   assert.deepEqual([...joining.initialCluster.keys()], ['n1', 'n3']);

@@ -36,7 +36,7 @@ test('empty TLS flags enable nothing, and are not logged', () => {
   assert.deepEqual([clientTls, peerTls, disabledChecks.size, notices], [null, null, 0, []]);
 });
 
-test('client certificates are required as in etcd, with a warning if a requested certificate check has no effect', () => {
+test('the same flags as in etcd make client certificates mandatory, and a flag that has no effect causes a warning', () => {
   const table: [flags: string, side: 'client' | 'peer', isDemanded: boolean, told: RegExp][] = [
     [`${clients} ${clientPair}`, 'client', false, /^$/],
     [`${clients} ${clientPair} --trusted-ca-file=a`, 'client', true, /^$/],
@@ -78,7 +78,7 @@ test('client certificates are required as in etcd, with a warning if a requested
   }
 });
 
-test('TLS can be used for metrics only, or only for outbound peer connections behind a proxy', () => {
+test('TLS can be enabled for the metrics listener alone, or for outbound peer connections alone when behind a proxy', () => {
   assert.ok(parse(`--listen-metrics-urls=https://h:1 ${clientPair}`).clientTls);
   const { peerTls } = parse('--initial-advertise-peer-urls=https://proxy:1');
   assert.deepEqual([peerTls?.pair, peerTls?.rules.checksServerHost], [null, true]);

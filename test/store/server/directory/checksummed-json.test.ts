@@ -51,7 +51,7 @@ test('no flipped bit or truncation of members.json is misread', () => {
   }
 });
 
-test('members.json is still accepted after version 0.3.0 or an operator has rewritten it', () => {
+test('members.json is accepted after version 0.3.0 rewrites it, or after an operator edits it and removes the checksum', () => {
   const moved = { ...bootstrap, addresses: { n1: 'other:2380' } };
   assert.deepEqual(
     read(`${JSON.stringify({ ...JSON.parse(stored), ...moved }, null, 2)}\n`),

@@ -51,7 +51,7 @@ const expected = await stateOf(copyOfFixture());
 const bootstrapOf = (data: string): { readonly cluster: string; readonly first: string[] } =>
   JSON.parse(readFileSync(join(data, 'members.json'), 'utf8'));
 
-test('the WAL moves to --wal-dir, and is never lost when that flag changes', async () => {
+test('the WAL is moved into --wal-dir, and a member refuses to start if that flag no longer points to its WAL', async () => {
   const [data, wal, other] = [copyOfFixture(), join(newDirectory(), 'wal'), newDirectory()];
   await prepare(data, '--wal-dir=');
   await prepare(data, '--wal-dir', `${data}/`);
@@ -94,7 +94,7 @@ test('moving the log to --wal-dir resumes after a crash, but never overwrites an
   );
 });
 
-test("a copied data directory never uses the original's log, even after the original was moved", async () => {
+test("a copy of a data directory cannot use the original's --wal-dir, even if the original has been moved", async () => {
   const [first, data, wal] = [copyOfFixture(), newDirectory(), newDirectory()];
   await prepare(first, '--wal-dir', wal);
   renameSync(first, data);
@@ -142,7 +142,7 @@ test('a member that resets its data directory also deletes its log in --wal-dir'
   assert.deepEqual(readdirSync(data).sort(), ['log-directory', 'store.json.tmp']);
 });
 
-test('--force-new-cluster keeps all data, and takes effect again only after a start without the flag', async () => {
+test('--force-new-cluster keeps all data, and is ignored on later starts until the member has started once without it', async () => {
   const [data, wal] = [copyOfFixture(), ['--wal-dir', newDirectory()]];
   const clusterAfter = async (flag: string): Promise<string> => {
     await prepare(data, flag, '--name=a', '--initial-cluster=a=http://a:1,b=http://b:1', ...wal);

@@ -39,7 +39,7 @@ test('the doctor reports how many failures a healthy cluster tolerates', () => {
   assert.deepEqual(sized(5), ['well', 2]);
 });
 
-test('the doctor does not list a dead member as a follower, and merges a cause that two members report', () => {
+test("the doctor lists a dead member as unreachable, and merges two members' reports about it into one finding", () => {
   const problems = [problem('peer', { peer: 'n3' })];
   const { members, findings } = diagnose(withoutN3.map((one) => ({ ...one, problems })));
   assert.deepEqual(
@@ -115,7 +115,7 @@ test('a report from before an election does not make the doctor report a lost qu
   assert.deepEqual(outline(reports).slice(0, 3), ['attention', 0, 'n1 is unreachable']);
 });
 
-test('the doctor reports lag only for entries committed seconds ago, not merely because the cluster is busy', () => {
+test('the doctor reports a member as lagging only if it lacks entries that were committed seconds ago', () => {
   const busy = { n1: { commitIndex: 50_000, appliedIndex: 50_000 } };
   assert.deepEqual(outline(threeReports({}, busy)), ['well', 1]);
   assert.deepEqual(outline(threeReports({}, { n3: { appliedIndex: 80 } })), [
@@ -138,7 +138,7 @@ test('the doctor attributes the lag of a member with a full disk to space, not t
   assert.match(findings.find(({ what }) => what.includes('lags'))?.cause ?? '', /disk space/);
 });
 
-test('the doctor lists a disk as slow only if its member reports it', () => {
+test('the doctor reports a slow disk only if the member with that disk has raised a warning about it', () => {
   const slow = { syncCount: 20, usualSyncMicros: 60_000, slowSyncMicros: 90_000 };
   assert.deepEqual(outline(threeReports(slow)), ['well', 1]);
   const reports = threeReports(
@@ -233,7 +233,7 @@ test('the doctor shows the real version of members that misreport it as 0.1.0', 
   assert.match(findings[0]?.cause ?? '', /^n1 runs 0\.4\.0; n2 runs 0\.3\.0; n3 runs 0\.2\.0\./);
 });
 
-test('the doctor shows feature levels if members with the same version differ in them', () => {
+test('the doctor shows feature levels if members have the same version but different feature levels', () => {
   const sameNumber = { version: '0.4.0', level: 6 };
   const { members } = diagnose([reportOf('n1', { sees: { n2: sameNumber, n3: sameNumber } })]);
   assert.deepEqual(

@@ -51,47 +51,66 @@ test('clients fail over from a follower with a full disk', needsSmallDisk, async
   await members.untilLogged(2, /out of service/);
   await writer.put('key', 'changed');
 
-  await t.test('client watches and writes continue on other members', async () => {
-    for (const watch of watches) assert.equal((await watch.next()).value?.value, 'changed');
-    for (const client of clients) await client.put('other', '');
-  });
+  await t.test(
+    'clients of an out-of-service member continue their watches and writes on other members',
+    async () => {
+      for (const watch of watches) assert.equal((await watch.next()).value?.value, 'changed');
+      for (const client of clients) await client.put('other', '');
+    },
+  );
 
-  await t.test("etcd's client retries writes", needsEtcdctl, async () => {
-    const { stderr } = await run('etcdctl', [
-      `--endpoints=${url}`,
-      '--command-timeout=60s',
-      'put',
-      'a',
-      'b',
-    ]);
-    assert.match(stderr, /"attempt":1,/);
-  });
+  await t.test(
+    'etcdctl retries a write that an out-of-service member rejects',
+    needsEtcdctl,
+    async () => {
+      const { stderr } = await run('etcdctl', [
+        `--endpoints=${url}`,
+        '--command-timeout=60s',
+        'put',
+        'a',
+        'b',
+      ]);
+      assert.match(stderr, /"attempt":1,/);
+    },
+  );
 
-  await t.test('the JSON gateway ends its streams, and answers 503', async () => {
-    assert.match(await jsonWatch.text(), /out of service/);
-    assert.equal((await post(port, 'kv/range', { key: btoa('key') })).status, 503);
-  });
+  await t.test(
+    'the JSON gateway of an out-of-service member ends its streams, and answers new requests with 503',
+    async () => {
+      assert.match(await jsonWatch.text(), /out of service/);
+      assert.equal((await post(port, 'kv/range', { key: btoa('key') })).status, 503);
+    },
+  );
 
-  await t.test('a new gRPC stream is refused before it starts', async () => {
-    const client = await GrpcClient.connect(port);
-    const renewal = client.unary('/etcdserverpb.Lease/LeaseKeepAlive', new Uint8Array(0));
-    await assert.rejects(
-      renewal.finally(() => client.close()),
-      CallNotStartedError,
-    );
-  });
+  await t.test(
+    'an out-of-service member refuses a new gRPC stream, so that the call fails as not started',
+    async () => {
+      const client = await GrpcClient.connect(port);
+      const renewal = client.unary('/etcdserverpb.Lease/LeaseKeepAlive', new Uint8Array(0));
+      await assert.rejects(
+        renewal.finally(() => client.close()),
+        CallNotStartedError,
+      );
+    },
+  );
 
-  await t.test('a connection with a rejected call gets GOAWAY', async () => {
-    const session = connectHttp2(url);
-    session.request({ ':method': 'POST', ':path': '/v3/kv/range' }).end('{}').resume();
-    await once(session, 'goaway');
-    session.destroy();
-  });
+  await t.test(
+    'an out-of-service member sends GOAWAY on a connection after rejecting a call on it',
+    async () => {
+      const session = connectHttp2(url);
+      session.request({ ':method': 'POST', ':path': '/v3/kv/range' }).end('{}').resume();
+      await once(session, 'goaway');
+      session.destroy();
+    },
+  );
 
-  await t.test('/health reports the cause of the outage, and Status still succeeds', async () => {
-    assert.match(await (await fetch(`${url}/health`)).text(), /"false".*(space|out of service)/);
-    assert.equal((await post(port, 'maintenance/status', {})).status, 200);
-  });
+  await t.test(
+    'on an out-of-service member, /health reports the cause, and the Status RPC still succeeds',
+    async () => {
+      assert.match(await (await fetch(`${url}/health`)).text(), /"false".*(space|out of service)/);
+      assert.equal((await post(port, 'maintenance/status', {})).status, 200);
+    },
+  );
 });
 
 test(
@@ -119,7 +138,7 @@ test(
 );
 
 test(
-  "a partitioned member rejects logins from etcd's client at first, and issues a local auth token only after retries",
+  'a partitioned member rejects the first logins of etcdctl, and issues a local auth token only when etcdctl retries',
   needsEtcdctl,
   async () => {
     await using cluster = await startCluster(3, { rootPassword: 'secret', timeoutMs: hangMs });

@@ -92,7 +92,7 @@ test('a member reports that it is waiting for the cluster to bootstrap', async (
   assert.match(textOf('leader'), /not admitted to a cluster yet.*not bootstrapped/);
 });
 
-test('one wiped voter of three counts as a lost quorum only while another member is still being promoted', async () => {
+test("with one of three voters wiped, quorum loss is reported only if another voter's promotion is still in progress", async () => {
   const { clock, textOf, status, guard } = setUp();
   status.leader = null;
   guard.hasLostData = (node) => node === 'b';
@@ -165,7 +165,7 @@ test('if all disks are equally slow, the leader keeps leadership, stays ready, a
   assert.deepEqual([transfers, lines], [[], ['warn: the disk is slow']]);
 });
 
-test("a leader keeps leadership if its followers' disks stall just one entry later than its own disk", async () => {
+test('a leader with a stalled disk keeps leadership if the disks of its followers stall one entry later', async () => {
   const { clock, status, transfers, failing } = setUp();
   status.commitIndex = ++status.lastIndex;
   await clock.advance(500);
@@ -185,7 +185,7 @@ test('consecutive slow fsyncs raise the slow disk warning, and isolated ones do 
   assert.equal(health.evaluate().size, 0);
 });
 
-test('corrupt or unreadable files make a member unready only while another member is healthier', () => {
+test('a member with corrupt or unreadable files reports not ready, unless the other voters are affected too', () => {
   const { files, guard, health, failing } = setUp();
   files.unreadable = new ReadError('a.table', new Error('EIO'));
   assert.deepEqual([failing(), health.alarms], ['serializable_read', []]);

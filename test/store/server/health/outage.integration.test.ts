@@ -159,7 +159,7 @@ for (const fault of ['a full disk', 'a frozen disk', 'a hung state machine'] as 
   });
 }
 
-test('a member stays in service if the others are stopped', async () => {
+test('a member is not taken out of service just because all other members are stopped', async () => {
   const cluster = await startCluster();
   for (const machine of cluster.machines.slice(1)) machine.kill(false);
   await cluster.advance(20_000);
@@ -282,7 +282,7 @@ test('a Lock call interrupted by an outage keeps its key, so that its client can
   assert.equal((await cluster.call(1000, leader, 'KV/Range', request, rangeResponse)).count, 1);
 });
 
-test('a follower with a full disk revokes the lease that it granted for a waiting Lock call', async () => {
+test('a follower whose disk fills up revokes the lease that it created for a waiting Lock call', async () => {
   const cluster = await startCluster();
   const [leader, follower] = cluster.byRole;
   const lock = lockRequest.encode({ name: 'lock' });

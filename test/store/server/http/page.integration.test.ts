@@ -33,7 +33,7 @@ async function put(
 }
 
 test(
-  'the web page plots earlier calls, shows space usage, and paginates keys as plain text',
+  'the web page plots calls made before it was opened, shows space usage, and lists keys in pages as plain text',
   options,
   async () => {
     // The keys are on disk.
@@ -145,7 +145,7 @@ test(
 );
 
 test(
-  'the web page shows failed members, and an outage if two of three fail or its own member does',
+  'the web page shows failed members, and an outage if the quorum is lost or the member serving the page fails',
   options,
   async () => {
     const members = await Members.start(3);

@@ -86,7 +86,7 @@ const putRequest: Request = { target: '/v3/kv/put', body: '{}' };
 const counts = [0, 7, 1, 1, 300, 0];
 const countOf = (text: string): number => JSON.parse(text).result.events?.length ?? 0;
 
-test('each gateway message is one HTTP chunk, even if its JSON does not fit in memory', async (t) => {
+test('the gateway sends each message as one HTTP chunk, even if its JSON exceeds the memory budget', async (t) => {
   for (const budgetBytes of [2 ** 32, 2 ** 24]) {
     const { port, lastWatch, accounts } = await start(t, [], budgetBytes);
     const client = new RawHttpClient(port);
@@ -126,7 +126,7 @@ test('a gateway connection stays open after any kind of request', async (t) => {
   assert.equal(seen.puts, 14);
 });
 
-test('an HTTP request that offers an unsupported upgrade gets a normal response, however it arrives', async (t) => {
+test('an HTTP request that offers an unsupported upgrade gets a normal response, even if it is split or pipelined', async (t) => {
   const { port, seen, accounts } = await start(t);
   const client = new RawHttpClient(port);
   const statusOfNext = async (): Promise<number> => {

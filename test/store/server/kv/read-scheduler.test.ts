@@ -52,7 +52,7 @@ test('long reads beyond the concurrency limit wait or are rejected, and do not d
   assert.deepEqual(events, ['short', 'a', 'b', `e: ${tooMany}`, 'c', 'd']);
 });
 
-test('a long read does not wait for other, slow clients, and does not delay short reads', async () => {
+test('a long read is not blocked by the reads of slow clients, and does not delay short reads', async () => {
   const { clock, events, callOf, run, longFor: longRead } = setUp();
   const manySteps = async (slot: ReadSlot): Promise<void> => {
     for (let step = 0; step < 100; step++) void slot.pause();
@@ -160,7 +160,7 @@ for (const [clientCount, cpuMs] of [
   });
 }
 
-test('a range read with a short timeout does not make other reads wait for a running scan', async () => {
+test('while a long scan runs, a range read with a short timeout completes and does not block later reads', async () => {
   const { clock, events, callOf, run } = setUp(defaultThresholds.answersBytes);
   const list = (name: string, ms: number, timeoutMs: number): void =>
     run(name, { ...callOf(), timeoutMs }, async (slot) => {

@@ -81,7 +81,7 @@ class LaggingMember {
   }
 }
 
-test('a serializable read waits until acknowledged writes are applied, unless the leader is lost', async () => {
+test('a serializable read waits until acknowledged writes are applied, or until the member has no leader', async () => {
   const lagging = new LaggingMember();
   const { member } = lagging;
   await lagging.put('1');

@@ -95,7 +95,7 @@ test('a lease renewal that is late by less than a round trip still succeeds', as
   assert.equal(keyspace.leases.size, 0);
 });
 
-test('renewing a long lease returns a TTL of one minute until the renewal is logged, and proposes only one entry', async () => {
+test('a long lease is renewed for only one minute until its renewal commits, and repeated renewals share one log entry', async () => {
   const { clock, commands, leaseClock, grant } = start(() => wait(clock, 10_000).then(() => true));
   leaseClock.lead(1);
   await clock.advance(10_010);
@@ -262,7 +262,7 @@ test('a lease that is revoked and granted again during a mass expiry does not ex
   assert.equal(keyspace.leases.size, 1);
 });
 
-test('a leader that stops right after its election stops retrying the command that takes over lease expiry', async () => {
+test('a new leader retries the command that takes over lease expiry, and gives up when the member stops', async () => {
   const virtual = new VirtualClock();
   let attempts = 0;
   const clock = new TimerScope(virtual);

@@ -82,7 +82,7 @@ for (const size of [3, 5]) {
   });
 }
 
-test('lease renewals do not wait behind large log entries, but return a shorter TTL for a long lease meanwhile', async () => {
+test('lease renewals do not wait for a large entry to commit, but a long lease gets a shorter TTL until then', async () => {
   const cluster = await WanCluster.bootstrap({ size: 3, linkOf: () => ({ bitsPerSecond: 1e6 }) });
   const [leader, follower] = cluster.byRole;
   const [short, long] = [await grant(cluster, leader, 5), await grant(cluster, leader, 600)];
@@ -95,7 +95,7 @@ test('lease renewals do not wait behind large log entries, but return a shorter 
   assert.equal(await renew(cluster, follower, long.ID, 300), 600);
 });
 
-test('a follower that is behind renews a lease that it does not know yet, and reports its TTL', async () => {
+test('a lagging follower can renew a lease and report its TTL before it has applied the lease grant', async () => {
   const cluster = await WanCluster.bootstrap({
     size: 3,
     flags: ['--preferred-leader=n1'],

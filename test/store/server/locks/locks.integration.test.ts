@@ -61,7 +61,7 @@ test('a Lock call whose key was deleted does not delete the key of a later call'
   client.close();
 });
 
-test('a waiting Lock call fails when its lease ends, and a cancelled one leaks no lease', async () => {
+test('a waiting Lock call fails when its lease ends, and a cancelled Lock call leaves no lease behind', async () => {
   const { ports } = await Members.start(1);
   const client = await GrpcClient.connect(ports[0] ?? 0);
   const call = (method: string, request: Uint8Array): Promise<Buffer> =>

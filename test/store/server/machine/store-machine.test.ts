@@ -186,7 +186,7 @@ function withVersions() {
 
 const oldVersions = ({ keyspace }: StoreMachine): number => countIn(keyspace, 'old');
 
-test('a compaction that arrives during the last step of another one also frees its space', async () => {
+test('a compaction frees its space even if it arrives during the last garbage collection step of the previous one', async () => {
   const { machine, garbage } = withVersions();
   const { keyspace } = machine;
   const collect = keyspace.collect.bind(keyspace);

@@ -92,7 +92,7 @@ test('a leader skips the corruption check if it is the only member, or is still 
   }
 });
 
-test('the next corruption check waits for the hash of a high-latency member', async () => {
+test('a new corruption check does not start while a high-latency member may still send its hash for the previous one', async () => {
   const clock = new VirtualClock();
   const status = () => ({ membership: { voters: ['a', 'b'], learners: [] } });
   const member = {

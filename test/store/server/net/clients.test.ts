@@ -29,7 +29,7 @@ function takeAll(share: MemoryShare): number {
   return count;
 }
 
-test('a connection gets at most half of the free pool memory, and always a small guaranteed amount', () => {
+test('a connection may take at most half of the free pool memory, but can always take a small guaranteed amount', () => {
   const { connect } = setUp();
   const got = Array.from({ length: 6 }, () => takeAll(connect().client.requests));
   assert.deepEqual(got, [8, 4, 2, 1, 1, 0]);

@@ -66,7 +66,7 @@ test("the gRPC keepalive flags have etcd's defaults, and 0 disables each", () =>
   assert.equal(parse('--socket-reuse-port', '--socket-reuse-address').notices.length, 2);
 });
 
-test('a silent client gets one keepalive ping, and is disconnected unless it responds or reads', () => {
+test('a silent client gets one keepalive ping, and is disconnected unless it responds or is still receiving data', () => {
   const { clients, advance } = setUpClients(
     '--grpc-keepalive-interval=10s',
     '--grpc-keepalive-timeout=3s',
@@ -103,7 +103,7 @@ test('a keepalive ping reaches an HTTP/2 client', { timeout: hangMs }, async () 
   await once(client, 'ping');
 });
 
-test('a client that pings too often gets too_many_pings, unless it has received data', {
+test('a client that pings too often without receiving data in between gets GOAWAY with too_many_pings', {
   timeout: hangMs,
 }, async () => {
   const client = await session({ pingPauseMs: 2 ** 30 });

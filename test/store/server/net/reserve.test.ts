@@ -56,7 +56,7 @@ test('health probes that keep reserved connections open are evicted for new ones
   );
 });
 
-test('a connection accepted beyond the limit can make regular calls only after another connection has closed', () => {
+test('a connection accepted above the connection limit cannot make regular calls until another connection closes', () => {
   const { clients, watcher, connect, crowd: flood } = setUp();
   const [first, second] = [connect(), connect()];
   assert.equal(clients.admitCall(first.client, false), false);
@@ -67,7 +67,7 @@ test('a connection accepted beyond the limit can make regular calls only after a
   assert.equal(first.socket.isClosed, false);
 });
 
-test('a rejected gRPC client that reconnects immediately is throttled, and a health probe overtakes it', async () => {
+test('a rejected gRPC client that reconnects immediately is throttled, and a later health probe is served before it', async () => {
   const { clock, clients, connect } = setUp();
   const prefacesSent: string[] = [];
   const reconnect = (): void => {

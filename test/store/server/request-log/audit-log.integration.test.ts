@@ -57,7 +57,7 @@ const refused = (operation: string, error: string, fields: Line): Line =>
 
 const put = (key: string, fields: Line = {}): Line => ({ action: 'put', key, ...fields });
 
-test('each kind of change gets one audit line without values, and a restart repeats none', async () => {
+test('each kind of change produces one audit line that omits values, and a restart writes no duplicate lines', async () => {
   const file = join(directory, 'one');
   const members = await Members.start(1, ['--audit-log', file, '--quota-backend-bytes', '50000']);
   const [port = 0] = members.ports;
@@ -172,7 +172,7 @@ test('the audit log summarizes a flood of rejected requests as a count', async (
   );
 });
 
-test('exactly one member of a cluster writes each audit line, including for leases and unknown outcomes', async () => {
+test('each audit line is written by exactly one member, including lines for leases and for writes with unknown outcomes', async () => {
   // All members append to one file.
   const file = join(directory, 'three');
   const members = await Members.start(3, ['--audit-log', file]);

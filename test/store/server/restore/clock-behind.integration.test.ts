@@ -14,7 +14,7 @@ const clockBehind = {
   NODE_OPTIONS: `--import=data:text/javascript,Date.now=()=>${Date.UTC(2025, 1, 1)}`,
 };
 
-test("the system clock is detected as behind if it precedes the program's date, the backup's date, or an earlier restore", () => {
+test("the system clock counts as behind if it is earlier than the program's date, a backup's date, or a previous restore", () => {
   const [nowMs, dayMs] = [Date.now(), 24 * 3_600_000];
   const backup = (timeMs: number) => [{ timeMs, event: 'the date of a backup' }];
   assert.equal(whyClockIsBehind(nowMs, 5, backup(nowMs + dayMs / 2)), null);
@@ -23,7 +23,7 @@ test("the system clock is detected as behind if it precedes the program's date, 
   assert.match(`${whyClockIsBehind(0, 5)}`, /1970-01-01, which is before the date of this program/);
 });
 
-test('restore and the first start warn about a clock that is behind, and following their advice raises the revision', async () => {
+test('restore and the restored member warn if the clock is behind, and restoring again raises the revision', async () => {
   const store = await RestorableStore.start();
   const { members } = store;
   const backup = await store.backup();
@@ -41,7 +41,7 @@ test('restore and the first start warn about a clock that is behind, and followi
   assert.doesNotMatch(members.logOf(0), /clock is behind/);
 });
 
-test('after a restore, a member whose clock is behind lets another member choose the revision', async () => {
+test('after a restore, a member whose clock is behind lets another member choose the new starting revision', async () => {
   const store = await RestorableStore.start(2);
   const { members } = store;
   await store.replace(await store.backup());

@@ -100,7 +100,7 @@ test('--bump-revision raises the revision by exactly that much', async () => {
   assert.equal(await keyspace.put('a', '2'), revision + 5 + 1);
 });
 
-test('after a restore, clients wait until a quorum has raised the revision', async () => {
+test('after a restore, client requests wait until a quorum has committed the revision bump', async () => {
   const keyspace = await RestorableStore.start(2);
   const { members } = keyspace;
   await keyspace.put('a', '1');
@@ -136,7 +136,7 @@ test('a directory that was restored and never started can be restored again', as
   assert.ok(revision > 1e9);
 });
 
-test('a restored directory in the original on-disk format still opens, with its keys on disk', async () => {
+test('a restored directory in the original format still opens when the member stores its keys on disk', async () => {
   const flags = ['--keys-in-memory-bytes', '0', '--snapshot-count', '20'];
   const members = await Members.startOnCopy(
     repositoryFile('test/store/server/restored-member'),
@@ -164,7 +164,9 @@ test('a restored directory in the original on-disk format still opens, with its 
 
 const skip = spawnSync('etcdctl', ['version']).status === 0 ? false : 'etcdctl is not installed';
 
-test("etcd's client notices a second restore of the same backup", { skip }, async () => {
+test('an etcdctl watch fails as compacted when the same backup is restored a second time', {
+  skip,
+}, async () => {
   const keyspace = await RestorableStore.start();
   const backup = await keyspace.backup();
   await keyspace.restore(backup);

@@ -80,7 +80,7 @@ test('a restored user can be given a password, unless it was created as a no-pas
   assert.equal(await isPassword('', password), false);
 });
 
-test("the store's auth-enabled marker in a backup applies only until etcd changes keys or users", () => {
+test('readStoredUsers reads whether auth was enabled in a backup, and detects if etcd has since changed keys or users', () => {
   const users = [{ name: 'root', password: 'scrypt:', since: 1, roles: ['root'] }];
   const buckets = userEntries({ ...annWith(), users }, 20);
   const withAuth = (key: string, value: Buffer): Buckets => ({

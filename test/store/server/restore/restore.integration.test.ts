@@ -47,7 +47,7 @@ function writeEmpty(path: string, bootstrap: Bootstrap): Promise<void> {
   });
 }
 
-test('three members restore one backup, and clients notice that the revision has risen', async () => {
+test('three members restored from one backup have its keys and leases, and start at a much higher revision', async () => {
   const old = await StoreClient.of(await Members.start(1));
   await writeSampleData(old);
   const path = saveFile('three.db', await old.backup());
@@ -254,7 +254,7 @@ test('a member that joins a restored cluster remembers the cluster name after an
   assert.deepEqual(await findBootstrap(flags, null, realHost), bootstrap);
 });
 
-test('restore fixes the set of members, but their addresses can change until the first start', async () => {
+test('a restore determines the member list, but flags can still change member addresses at the first start', async () => {
   const path = join(directory, 'last one');
   const bootstrap = { cluster: 'token', node: 'c', first: ['c'], addresses: { c: 'c:1' } };
   await writeEmpty(path, bootstrap);

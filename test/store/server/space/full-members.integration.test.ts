@@ -100,7 +100,7 @@ test('a deletion that returns all previous values does not fill the disk with it
   await load.check();
 });
 
-test('a compaction alone frees a disk that overwrites have filled with history', async () => {
+test('if old versions of overwritten keys fill the disk, a compaction frees space without any deletion', async () => {
   const { load } = await startCluster(1, 300);
   await assert.rejects(async () => {
     for (let at = 0; ; at = (at + 10) % 100) await load.put(at, 10);
@@ -122,7 +122,7 @@ test('without compaction, deletions are rejected before their tombstones fill th
   await load.check();
 });
 
-test('garbage collection leaves space for rewriting tables while a read view pins old ones', async () => {
+test('while a read view pins old SSTables, garbage collection leaves enough disk space for table rewrites', async () => {
   const { cluster, small, load, problemsOf } = await startCluster(1, 1);
   await assert.rejects(async () => {
     for (let at = 0; ; at = (at + 50) % 100) await load.put(at, 50);
@@ -158,7 +158,7 @@ test('a lease and its keys can be deleted even if those keys have filled the dis
   await load.check();
 });
 
-test('a follower with a full disk blocks no puts, and becomes ready once it gets the space that it reports needing', async () => {
+test("a follower's full disk does not block puts, and the follower becomes ready once it has the space that it asks for", async () => {
   const { cluster, first, small, load, problemsOf, untilCaughtUp } = await startCluster(3);
   const neededKilobytes = (): string | undefined =>
     /needs at least ([\d.]+) kB/.exec(small.conditions.map(({ cause }) => cause).join())?.[1];
@@ -205,7 +205,7 @@ test('puts are rejected while the quorum depends on a voter with a full disk', a
   await load.untilPutAccepted();
 });
 
-test('at feature level 0, a deletion that needs too much space is rejected, and the advice in the error works', async () => {
+test('at feature level 0, a deletion too large for the disk is rejected, and deleting in batches succeeds as advised', async () => {
   const { first, load } = await startCluster(2, 2000, [], 3);
   assert.equal(memberAt(first).machine.roster.level, 0);
   const fullBytes = await load.fill(1);
@@ -332,7 +332,7 @@ test('deleting a range a second time is rejected on a full disk until the histor
   await load.freeSpace(1);
 });
 
-test('deleted keys whose removal needs a second compaction do not count against the quota', async () => {
+test('deleted keys do not count against the quota while their removal waits for a second compaction', async () => {
   const { first, load } = await startCluster(1, 1, ['--quota-backend-bytes=50000']);
   await load.fill(100);
   assert.ok(first.process?.frontend);
@@ -369,7 +369,7 @@ async function withTinyValuesDeleted(flags: readonly string[]) {
   return { cluster, load, isTaken: isPutAccepted };
 }
 
-test('a full disk still admits a put if a new revision is needed to compact the tombstones', async () => {
+test('a put is accepted on a full disk if compacting the tombstones requires a new revision', async () => {
   const { cluster, load, isTaken: isPutAccepted } = await withTinyValuesDeleted([]);
   await load.compact();
   await cluster.advance(10_000);
@@ -379,7 +379,7 @@ test('a full disk still admits a put if a new revision is needed to compact the 
   for (let round = 0; round < 10; round++) assert.ok(await isPutAccepted());
 });
 
-test('automatic compaction for space runs both compactions that are needed to drop the tombstones', async () => {
+test('--auto-compaction-mode=space runs the two compactions that are needed to drop tombstones', async () => {
   const {
     cluster,
     load,
@@ -443,7 +443,7 @@ test('a member that is waiting for disk space can still shut down', async () => 
   await cluster.until('shutdown', () => small.process !== process);
 });
 
-test('to take a snapshot on a full disk, a member proposes a no-op entry only if there is no entry since the last snapshot', async (t) => {
+test('a member that urgently needs a snapshot appends a no-op only if its log has not grown since the last snapshot', async (t) => {
   const { small, load } = await startCluster(1);
   const member = memberAt(small);
   const renew = member.renewSnapshot.bind(member);

@@ -24,7 +24,7 @@ function decideWith(freeMebibytes: number, overrides: Partial<Measurements> = {}
   return { ...decision, due };
 }
 
-test('disk pressure rises as free space falls, and work that frees space stops last', () => {
+test('disk pressure rises as free space falls, and space-reclaiming compaction needs the least free space to run', () => {
   const decisions = [Number.POSITIVE_INFINITY, 2000, 500, 50, 20, 0].map((free) =>
     decideWith(free),
   );
@@ -44,12 +44,12 @@ test('a disk space shortage clears at a higher threshold than the one at which i
   assert.equal(decideWith(28, { wasShort: true }).pressure, 'short');
 });
 
-test('puts leave disk space for lease expiry, and deletions do not', () => {
+test('the disk space needed for lease expiry is withheld from puts, but not from deletions', () => {
   const { pressure, floors } = decideWith(100, { leasedBytes: 100 * mebibyte });
   assert.deepEqual([pressure, floors.deletions], ['short', decideWith(100).floors.deletions]);
 });
 
-test('garbage collection alternates with table rewrites only when disk space is tight', () => {
+test('garbage collection pauses for SSTable rewrites only when disk space is tight', () => {
   const turn = { garbage: 'collecting', dirtyBytes: 20 * mebibyte } as const;
   assert.deepEqual(decideWith(50, turn).due, ['reclaimSpace', 'holdCollector']);
   assert.deepEqual(decideWith(50, { ...turn, dirtyBytes: 0 }).due, []);
@@ -61,7 +61,7 @@ test('a leader shrinks its SSTables to help a follower with a full disk, but doe
   assert.deepEqual(decideWith(2000, measurements).due, ['snapshot', 'reclaimSpace']);
 });
 
-test('ballast files grow into free disk space, and probe for a raised disk quota while the member is idle or rejects puts', () => {
+test('ballast files grow into free space, and test whether a disk quota was raised while no puts are being written', () => {
   assert.equal(typeof decideWith(500).reserve, 'number');
   assert.equal(decideWith(500, { reserveBytes: 300 * mebibyte, idleMs: 999 }).reserve, 'shrink');
   const atLimit = { allowedBytes: 0, idleMs: 999 };

@@ -35,7 +35,7 @@ function reportsOf(
   return { reports, replica, put };
 }
 
-test('puts need disk space on a quorum of running voters', () => {
+test('puts are accepted only if a quorum of running voters has enough disk space', () => {
   assert.ok(reportsOf({ c: -1, d: -1 }).reports.hasAmpleSpace);
   assert.equal(reportsOf({ b: 5, c: -1 }).put(), verdicts.pass);
   assert.equal(reportsOf({ b: -1, c: -1 }).put(), verdicts.refuse);

@@ -174,7 +174,7 @@ deepTest(
 );
 
 deepTest(
-  "a follower with a full disk receives the leader's tables once its own are deleted",
+  "a follower with a full disk can receive the leader's SSTables once its own data directory is deleted",
   needsSmallDisk,
   async () => {
     const disk = await SmallDisk.mount(128);

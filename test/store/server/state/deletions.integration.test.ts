@@ -121,7 +121,7 @@ for (const [description, commands] of Object.entries(cases)) {
   });
 }
 
-test('a very large deletion writes nothing until it is compacted, also after a restart', async () => {
+test('a very large deletion is deferred until its revision is compacted, even across a restart', async () => {
   const pair = await MachinePair.start();
   await pair.apply(txn(Array.from({ length: 10_000 }, (_, at) => put(`m${at}`))));
   await pair.apply(deletion('m', 'n'));

@@ -251,7 +251,7 @@ test('a store halts when its disk is full, and recovers all data at the next sta
   await again.close();
 });
 
-test('a store continues if its disk has space again before the next command', async () => {
+test('a store keeps running after a save fails with ENOSPC, if space is freed before the next command', async () => {
   const disks = { log: createDisk(), state: createDisk() };
   const node = await Node.start(mounted(disks));
   for (let at = 0; at < 5; at++) await node.command();

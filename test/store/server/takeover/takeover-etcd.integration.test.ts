@@ -48,7 +48,7 @@ test("migration replays etcd's WAL with the same result as an etcd restart", {
   }
 });
 
-test('a member starts directly on a directory restored by etcdutl, unless etcd has already run on it', {
+test('a member can start on a directory restored by etcdutl, unless etcd has already run on that directory', {
   skip,
 }, async () => {
   const directory = newDirectory();

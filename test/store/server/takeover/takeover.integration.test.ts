@@ -266,7 +266,7 @@ test('migration uses a snapshot that etcd received but did not install, instead 
   assert.deepEqual(await newKeysOf(data, ...walDir), ['+after']);
 });
 
-test("migration keeps etcd's voters, and only those with identical logs form a cluster", async () => {
+test('migration from etcd keeps the list of voters, but only voters with identical logs end up in the same cluster', async () => {
   const three = [
     change(next, addVoter, 2, memberAt(2, 'f')),
     change(next + 1, addVoter, 3, memberAt(3, 'g')),

@@ -317,7 +317,7 @@ test('a certificate wildcard matches one label, and a comma does not split a nam
   );
 });
 
-test('a certificate matches a source address by forward or reverse DNS, without waiting for other lookups', async () => {
+test("a certificate is matched to the peer's IP address by forward or reverse DNS, and one matching lookup is enough", async () => {
   const resolver = {
     addressesOf: (name: string) =>
       name === 'slow'

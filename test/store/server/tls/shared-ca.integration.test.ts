@@ -20,7 +20,7 @@ function warns(cas: { readonly [side in Side]?: TestCa }, ...flags: readonly str
   return sharedCaProblem(uses, Date.now()) !== null;
 }
 
-test('a client CA is reported if the peer port trusts it or its issuer', () => {
+test('the shared-CA warning is raised if the peer port trusts the client CA, or the issuer of the client CA', () => {
   assert.ok(warns({ peer: root, client: root }));
   assert.ok(warns({ peer: root, client: new TestCa(root) }));
 });
@@ -33,7 +33,7 @@ test('there is no shared-CA warning with separate CAs, allowed names, or clients
   assert.ok(!warns({ peer: root }));
 });
 
-test('the log and the doctor report a shared CA once authentication is on', async (t) => {
+test('once authentication is enabled, the log and the doctor warn if clients and peers share a CA', async (t) => {
   const warning = /client certificates are accepted at the peer port.*peer-cert-allowed-cn/s;
   const { certFile, keyFile } = member;
   const lines: unknown[] = [];

@@ -4,7 +4,7 @@ import { VirtualClock } from '../../../../src/lab/model/time/virtual-clock.ts';
 import { RetainedHistory } from '../../../../src/store/server/watches/retained-history.ts';
 import { keyspaceInMemory } from '../../mvcc/in-memory.ts';
 
-test('each compaction keeps the history for lagging watches for the full period, even without new writes', async () => {
+test('history removed by each compaction stays available to lagging watches for keptHistoryMs, even without new writes', async () => {
   const clock = new VirtualClock();
   const keyspace = keyspaceInMemory();
   const halfMs = keyspace.thresholds.keptHistoryMs / 2;

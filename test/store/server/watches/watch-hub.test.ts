@@ -166,7 +166,7 @@ test('thousands of watches that fail over from another member share their histor
   assert.equal(reads, 1);
 });
 
-test('a watch that has missed no events becomes live again after a burst of writes or a snapshot install', async () => {
+test('a watch with no missed events stops counting as lagging after a burst of writes or a snapshot install', async () => {
   const put = commandOf(commandKinds.put, putRequest.encode({ key: 'a' }));
   const many = Array.from({ length: 1500 }, () => put);
   for (const next of [2, 5000]) {

@@ -31,7 +31,7 @@ test('reports.md contains the exact report for every anomaly', () => {
   }
 });
 
-test('reports.md contains the report of a cycle that exists in every write order', () => {
+test('reports.md shows the exact report for a history that has a cycle under every possible write order', () => {
   assert.ok(examples.includes(fenced(everyOrderReport())), everyOrderReport());
 });
 

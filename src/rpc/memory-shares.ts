@@ -1,7 +1,7 @@
 /**
- * Divides a memory budget among connections. Each has a small guaranteed allowance. Beyond that, it may hold no more
- * than the pool has free, so a single connection gets at most half. (Choudhury and Hahne, "Dynamic queue length
- * thresholds for shared-memory packet switches", 1998)
+ * Divides a memory budget among connections. Each connection has a small guaranteed allowance. Beyond that, a
+ * connection may hold no more memory than remains free in the pool, so a single connection gets at most half of the
+ * pool. (Choudhury and Hahne, "Dynamic queue length thresholds for shared-memory packet switches", 1998)
  */
 
 import { codes, GrpcError } from './grpc/status.ts';

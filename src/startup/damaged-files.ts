@@ -110,7 +110,8 @@ export class DamagedFiles {
         );
         for (const file of files) await this.#folders.remove(join(folder, file));
         hasDeleted ||= files.length > 0;
-        // Keep a recent quarantine folder and its damage.txt, because it still counts towards `maxHealingsPerDay`.
+        // Keep a recent quarantine folder and its damage.txt, because the folder still counts towards
+        // `maxHealingsPerDay`.
         if (!isRecent || directory !== this.#mainDirectory) await this.#folders.remove(folder);
       }
     }

@@ -141,8 +141,8 @@ export class FileMonitor {
     if (failure !== null) return { kind: 'reread', failure };
     if (this.#damage !== null) return { kind: 'requestRepair', damage: this.#damage };
     if (isDiskFull(cause)) return { kind: 'awaitSpace', error: cause };
-    // The storage engine reports corruption from a failed merge only at the next write. If a scrub has found all files
-    // intact since then, a restart is enough.
+    // If an SSTable merge hits corruption, the storage engine reports it only at the next write. A scrub may have found
+    // all files intact in the meantime, and in that case a restart is enough.
     return { kind: this.#damageSeenMs !== null && damageOf(cause) !== null ? 'start' : 'stop' };
   }
 
@@ -172,7 +172,7 @@ export class FileMonitor {
     const { damaged } = this;
     if (damaged === null) {
       if (guard.admissionStatus.kind !== 'admitted') return;
-      // Delete old quarantined files once. If that fails, it is retried after the next startup.
+      // Delete old quarantined files, but try only once per run. A failed deletion is retried after the next startup.
       this.#cleanup ??= files.deleteAllExcept(1).then(
         (hasDeleted) => hasDeleted && onCleanedUp?.(),
         () => {},

@@ -37,7 +37,10 @@ export type LifeCycleStep =
   | { readonly kind: 'setAside'; readonly approval: RepairApproval }
   | { readonly kind: 'stop' };
 
-/** A node that needs a repair because its log cannot be loaded. `voters` is a guess, as the log has the membership. */
+/**
+ * A node that needs a repair because its log cannot be loaded. `voters` is only a guess, because the actual membership
+ * is stored in that log.
+ */
 export interface RepairRequester extends RepairConditions {
   /** The cluster's name on the network. */
   readonly name: string;
@@ -165,7 +168,8 @@ export class LifeCycle {
     let requester = await repairRequester();
     if (requester === null) throw error;
     if (repairabilityOf(damage, requester) !== 'heals') {
-      // Notify the peers, so that they can report the corruption. Their list of voters is also more reliable.
+      // Notify the peers, so that they can report the corruption. Their response also has a more reliable list of
+      // voters than this node has.
       const response = await this.#contactPeers(requester, damage, false).catch(() => null);
       requester = { ...requester, voters: response?.voters ?? requester.voters };
     }

@@ -41,14 +41,18 @@ export interface ScrubOptions {
 }
 
 /**
- * After each read, a background scrub sleeps this many times as long as the read took, so a slow host scrubs less.
+ * After each read, a background scrub sleeps for the read's duration times this factor, so that it puts less load on a
+ * slow host.
  */
 const stepPauseFactor = 9;
 
-/** Caps the read duration used to compute the scrub's sleep. A longer read was mostly queued behind other work. */
+/**
+ * Caps the read duration from which the sleep after each read is computed. A read that takes longer has spent most of
+ * that time queued behind other work.
+ */
 const maxStepMs = 20;
 
-/** The pause between scrubs is this multiple of the time one scrub takes at the rate limit, up to an hour. */
+/** The pause between scrubs is this factor times the duration of one rate-limited scrub, but at most an hour. */
 const passPauseFactor = 3;
 const maxPauseMs = 3600_000;
 

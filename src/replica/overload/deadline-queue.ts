@@ -38,7 +38,10 @@ export interface DeadlineQueueOptions<Item> {
   readonly clock: Pick<Clock, 'now' | 'after'>;
   /** Called for each item that is rejected or expires instead of being served. */
   readonly onDrop: (item: Item, reason: DropReason) => void;
-  /** The round-robin quantum: the total cost of already queued items served per client turn. Default: one item. */
+  /**
+   * The round-robin quantum: in each turn, a client's queued items are served up to this total cost. Default: one item
+   * per turn.
+   */
   readonly turnCost?: number;
   /** Returns when the current slow transfer of large messages should end. Until then, deadlines are extended. */
   readonly slowUntilMs?: () => number;
@@ -56,7 +59,10 @@ const warmUpFraction = 1 / 4;
 /** The throughput is averaged over about this time. */
 const averagingMs = 4000;
 
-/** The safety factor for variation in service times, and the ratio up to which two timeouts count as similar. */
+/**
+ * A factor with two uses. It is the safety margin for variation in service times, and two timeouts count as similar if
+ * they differ by at most this factor.
+ */
 const tolerance = 1.5;
 
 /** The minimum interval between expensive checks: scans for expired items, and `slowUntilMs`, which scans the log. */
@@ -199,8 +205,8 @@ export class DeadlineQueue<Item extends QueuedRequest> {
   #wouldWaitTooLong(item: Item, nowMs: number): boolean {
     const backlog = this.#backlogFor(item, nowMs);
     if (backlog === null) return false;
-    // Estimate the work ahead of this item: under round-robin, every client is served about as much as this item's
-    // client has queued.
+    // Estimate the work ahead of this item. Before the item is reached, round-robin serves each client up to about as
+    // much work as this item's client has queued.
     const clientCost = (this.#flows.get(item.client)?.cost ?? 0) + item.cost;
     const costAhead = Math.min(this.#cost, clientCost * this.#flows.size);
     const waitMs = (costAhead * (nowMs - backlog.measuredFromMs)) / backlog.servedCost;
@@ -241,7 +247,10 @@ export class DeadlineQueue<Item extends QueuedRequest> {
     return flow;
   }
 
-  /** Charges `taken` to the client's round-robin turn. Ends the turn if it is used up, or if `taken` is null. */
+  /**
+   * Deducts the cost of the dequeued item from the client's round-robin quantum. Moves on to the next client if the
+   * quantum is used up, or if `taken` is null.
+   */
   #useTurn(flow: Flow<Item>, taken: Item | null): void {
     if (taken !== null && flow.items.size > 0) {
       this.#remainingTurnCost ??= Math.min(this.#options.turnCost ?? 0, flow.cost + taken.cost);

@@ -93,12 +93,14 @@ export class InFlightLimit {
     const byDelay = (inFlight * this.#targetDelayMs) / load.delayMs;
     const sustainable = Math.min(Math.max(guaranteed, byDelay), Math.max(minBytes, byLatency));
     if (sustainable < inFlight) {
-      // Add a constant to the reduced limit, so that competing nodes converge to equal shares of the throughput.
+      // Add a constant to the reduced limit, so that nodes that submit requests concurrently converge to equal shares
+      // of the throughput.
       this.#limit = sustainable + requestOverheadBytes;
       this.#hasShrunk = true;
       return;
     }
-    // Grow the limit only as far as it is being used, because the next burst may contain slower commands.
+    // Raise the limit only in proportion to the work that is actually in flight. A much higher limit would be unsafe,
+    // because the next burst may contain slower commands.
     const grownLimit = Math.max(maxGrowth * inFlight, 2 * inFlight >= this.#limit ? bySpeed : 0);
     this.#limit = Math.max(this.#limit, Math.min(sustainable, grownLimit));
   }

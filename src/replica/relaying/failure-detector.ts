@@ -121,7 +121,8 @@ export class FailureDetector {
     const requestAtMs = this.#oldestRequestAtMs;
     if (requestAtMs === null) return true;
     this.#measure(nowMs - requestAtMs);
-    // This response may be for the oldest request only, so later requests remain outstanding.
+    // Assume that this response answers only the oldest request. If a later request was sent, keep waiting for a
+    // response to it.
     this.#oldestRequestAtMs = this.#lastRequestAtMs > requestAtMs ? this.#lastRequestAtMs : null;
     return true;
   }

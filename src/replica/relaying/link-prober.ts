@@ -137,7 +137,8 @@ export class LinkProber {
   #handleLaggingNode(node: NodeId): void {
     if (this.#laggingNodes.has(node)) return;
     this.#laggingNodes.add(node);
-    // Do not reply under congestion: every node is behind, and the current probe's messages are already on their way.
+    // Do not reply if the network is congested. In that case every node lags, and the current probe's messages are
+    // already in transit.
     if (this.#backoff > 1) return;
     if (this.#cancelSending === null && this.#rateLimitedUntilMs <= this.#now) this.#sendTo(node);
     // The node may have restarted, and the reply may not reach it, so schedule the next probe early.
@@ -156,8 +157,8 @@ export class LinkProber {
   }
 
   /**
-   * The factor by which probing slows down under congestion. One overlap between consecutive probes is tolerated,
-   * because every node restart causes one.
+   * The factor by which probing slows down under congestion. Two probes overlap if messages from the earlier one arrive
+   * during the later one. A single overlap causes no slowdown, because every node restart produces one.
    */
   get #backoff(): number {
     return 2 ** Math.max(0, this.#overlaps - 1);
@@ -247,8 +248,8 @@ export class LinkProber {
   #measureRoundTrip(): void {
     const { id, nodes } = this.#options;
     const roundTrip = this.#roundTrip;
-    // The round trip ends when any node is known to have heard this node. With one-way links, that confirmation may
-    // arrive indirectly.
+    // The round trip is complete once any peer is known to have received this node's probe message. With one-way links,
+    // that confirmation may arrive through another node.
     if (roundTrip.isMeasured || !nodes.some((receiver) => this.probe.isLinkUp(id, receiver)))
       return;
     roundTrip.isMeasured = true;

@@ -13,7 +13,7 @@ import { isDirect, type Peer } from './peer.ts';
 /** The range of the exponential backoff between tests of a broken direct link, in milliseconds. */
 const checkWaitMs = { first: 250, max: 4000 };
 
-/** A node that cannot reach most peers directly tries a relay only on every nth route change, where n is this value. */
+/** If a node cannot reach most peers directly, only one in this many of its route changes tries a relay. */
 const relayPeriodWhenIsolated = 4;
 
 /**
@@ -24,7 +24,8 @@ export function tryNextRoute(peer: Peer, peers: readonly Peer[]): void {
   const relays = peers.filter((other) => !other.isSuspected && isDirect(other));
   const period = 2 * relays.length >= peers.length ? 1 : relayPeriodWhenIsolated;
   peer.routeAttempts++;
-  // Offsetting by the peer's position spreads a leader's relayed traffic over its followers.
+  // Start the rotation at a different relay for each peer, so that a leader's relayed traffic is spread over its
+  // followers.
   const rotation = peers.indexOf(peer) + peer.routeAttempts / period;
   const relay = peer.routeAttempts % period === 0 ? relays[rotation % relays.length] : undefined;
   peer.path = relay === undefined ? [peer.id] : [relay.id, peer.id];

@@ -134,9 +134,9 @@ export class RelayingTransport<Message extends Addressed, Payload> {
     const { clock, encode } = this.#options;
     const nowMs = clock.now();
     if (peer.detector.recordSent(kind, nowMs)) this.#scheduleTimeoutCheck();
-    // A broken direct link is tested with copies of relayed messages, but two kinds must not be copied. A forwarded
-    // command must not arrive twice, and a receiver that restarts between the copies would accept both. A copy of a
-    // small snapshot chunk could overtake a large chunk and cause its retransmission.
+    // A broken direct link is tested by sending copies of relayed messages over it, but two kinds of message must not
+    // be copied. A forwarded command must not arrive twice, and a receiver that restarted between the two copies would
+    // accept both. A copy of a small snapshot chunk could overtake a large chunk, which would then be retransmitted.
     const mayDuplicate = kind !== 'forwardRequest' && kind !== 'snapshotRequest';
     const isChecking = !isDirect(peer) && mayDuplicate && claimDirectLinkCheck(peer, nowMs);
     this.#sendTo(peer, encode(message), isChecking);
@@ -194,7 +194,8 @@ export class RelayingTransport<Message extends Addressed, Payload> {
       if (peer.seen.add(number)) this.#deliver(peer, payload);
       return;
     }
-    // The sender chose the path, so validate it: a loop-free path cannot be longer than this.
+    // The sender chose the path, so validate it. A path without loops visits each peer at most once, which limits its
+    // length.
     if (next !== origin && this.#peers.has(next) && path.length < this.#peers.size - 1) {
       this.#options.sendOver(next, { kind: 'relayed', origin, number, path, payload });
     }
@@ -208,7 +209,8 @@ export class RelayingTransport<Message extends Addressed, Payload> {
     adoptReversePath(peer, from, this.#options.clock.now());
     peer.isSuspected = false;
     if (isDirect(peer)) {
-      // The direct link works, so a suspected peer was merely slow. Report no loss, as retransmissions would add load.
+      // The direct link works, so a suspected peer was merely slow. Do not report lost messages, because the resulting
+      // retransmissions would add load.
       if (isSuspected) peer.detector.recordFalseSuspicion();
     } else if (isSuspected || wasDirect) this.#reportLoss(peer);
   }
@@ -314,8 +316,9 @@ export class RelayingTransport<Message extends Addressed, Payload> {
   }
 
   /**
-   * Reverts to the direct link for peers whose relay did not take part in the last probe. A high-latency node might
-   * otherwise keep the dead route, because the next probe can start before it has found a replacement.
+   * Reverts to the direct link for peers whose relay did not take part in the last probe. Without this, a node with
+   * high latency might keep a dead route, because each new probe can start before the previous one has found a
+   * replacement route.
    */
   #dropDeadRoutes(): void {
     const { probe } = this.#prober;

@@ -95,7 +95,8 @@ export class Connection implements StreamConnection {
     this.#maxStreams = Math.min(options.maxStreams ?? maxStreams, maxStreams);
     this.ids = new StreamIds(options.isServer);
     this.output = new FrameWriter(socket);
-    // Registered first, so that it runs before the read throttle checks whether the socket is still busy.
+    // Register this listener before the read throttle's, so that it runs before the throttle checks whether the socket
+    // is still busy.
     socket.on('drain', () => this.sendWindow.pump());
     this.#throttle = new ReadThrottle(socket, () => this.#isFull());
     this.#reader = new FrameReader(options.isServer);

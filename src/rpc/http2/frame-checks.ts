@@ -12,7 +12,7 @@ import {
   settings,
 } from './protocol.ts';
 
-/** Frames that belong to a stream, and those that belong to the whole connection. */
+/** The frame types that require a stream ID, followed by those that apply to the whole connection. */
 const streamFrameTypes: readonly number[] = [
   frames.data,
   frames.headers,

@@ -89,7 +89,9 @@ export interface Field {
   readonly bytes: number;
 }
 
-/** The static table, and after it the dynamic one, whose newest entry comes first. */
+/**
+ * The HPACK header table. Its indices cover the static table first, and then the dynamic table from newest to oldest.
+ */
 export class HeaderTable {
   /** The dynamic entries, oldest first. The first `#evicted` elements are no longer in the table. */
   #fields: Field[] = [];

@@ -34,7 +34,8 @@ export class Output {
   /** Whether the socket's buffer is over its limit. If so, the socket will emit `drain` later. */
   get isBusy(): boolean {
     if (this.waitingBytes <= maxQueuedBytes) return false;
-    // A write that the kernel accepts immediately causes no `drain`, so flush and count only the remainder.
+    // Flush first, and count only the bytes that the kernel did not accept. A write that the kernel accepts immediately
+    // emits no `drain` event.
     this.flush();
     return this.#socket.writableLength > maxQueuedBytes;
   }
@@ -78,7 +79,7 @@ export class Output {
     this.#reserve(length);
     const buffer = this.#buffer;
     const at = this.#at;
-    // For a few bytes, a loop saves the call of `set`.
+    // For a few bytes, a loop is cheaper than calling `set`.
     if (length > 8) buffer.set(bytes, at);
     else for (let from = 0; from < length; from++) buffer[at + from] = bytes[from] as number;
     this.#at = at + length;

@@ -8,7 +8,10 @@
 import { initialReceiveWindowBytes, maxReceiveWindowBytes } from './limits.ts';
 import { ConnectionError, errors, maxFrameBytes } from './protocol.ts';
 
-/** The queueing delay that a full window may cause. The headroom also lets throughput, and thus the window, grow. */
+/**
+ * The queueing delay that a full flow-control window may cause. Because the window exceeds one round trip by this much,
+ * the throughput can rise, which in turn enlarges the window.
+ */
 const queueMs = 600;
 
 /** The minimum round-trip time that is assumed when sizing the window, because the network route may change. */
@@ -18,8 +21,8 @@ const minRoundTripMs = 400;
 const maxRoundTripMs = 2000;
 
 /**
- * For this long after a WINDOW_UPDATE, another is sent only once 1/8 of the window is used. This limits how often the
- * peer is woken up.
+ * After a WINDOW_UPDATE, the next one is held back for this long, unless 1/8 of the window has been used. This limits
+ * how often the peer is woken up.
  */
 const creditMs = 100;
 

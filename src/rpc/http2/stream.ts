@@ -20,7 +20,7 @@ export interface StreamReceiver {
   onReset(code: number): void;
 }
 
-/** The connection of a stream. */
+/** The interface through which a stream uses its connection. */
 export interface StreamConnection {
   readonly output: FrameWriter;
   readonly sendWindow: SendWindow;

@@ -26,8 +26,8 @@ class ReadBudget {
 
   spend(ms: number): void {
     this.#usedMs += ms;
-    // Reset the elapsed read time only once it reaches the limit. Scheduling a reset in every event loop turn would
-    // cost more than the occasional unnecessary pause.
+    // Reset the used read time only after it has reached the budget, rather than in every event loop turn. This causes
+    // an occasional unnecessary pause, which is cheaper than scheduling a reset in every turn.
     if (!this.isUsedUp || this.#isRenewalDue) return;
     this.#isRenewalDue = true;
     setImmediate(() => {

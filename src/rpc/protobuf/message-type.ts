@@ -40,7 +40,7 @@ export interface Field {
 /** The maximum nesting depth of messages. */
 export const maxDepth = 100;
 
-/** How the names of fields are spelled in JSON and in .proto files. */
+/** How field names are spelled in JSON and in .proto files: in snake_case, or as in the TypeScript definition. */
 export type Spelling = 'snake_case' | 'as here';
 
 type Value = string | number | bigint | boolean | object | undefined | readonly Value[];

@@ -96,7 +96,8 @@ export class Planner {
     this.#levels[level] = children;
     children.push(child);
     if (children.length < 2 * minChildren || branchBytes(children) <= pageBytes) return;
-    // Keep the minimum number of children for the next branch, in case no more are added.
+    // Hold back `minChildren` children for the next branch page, so that it is valid even if no more children are
+    // added.
     this.#endBranch(level, children.splice(0, children.length - minChildren));
   }
 

@@ -30,7 +30,10 @@ export interface CallOptions {
   readonly isRepeatable: boolean;
   /** Whether an idempotent request is also retried after an internal or unknown server error. */
   readonly isInsistent?: boolean;
-  /** Whether the request changes the store, for `mayHaveHappened`. Default: true unless it is idempotent. */
+  /**
+   * Whether the request modifies the store. Only such a request can fail with `mayHaveHappened` set. Default: true
+   * unless the request is idempotent.
+   */
   readonly isChange?: boolean;
   /** Whether to send the request on the dedicated lease connection, where large messages cannot delay it. */
   readonly isUrgent?: boolean;
@@ -42,8 +45,8 @@ export interface CallOptions {
    */
   readonly firstAttemptMs?: number;
   /**
-   * For a request that depends on revisions read earlier: the `ClusterIdentity.signal` at the time of that read. If the
-   * store has since been restored or replaced, the call fails, and a write is not sent.
+   * Set this if the request depends on revisions from an earlier read. It is the `ClusterIdentity.signal` from the time
+   * of that read. If the store has since been restored or replaced, the call fails, and a write is not sent.
    */
   readonly store?: AbortSignal | undefined;
   /** Cancels the call. */
@@ -96,7 +99,10 @@ export class Call {
   readonly #context: CallContext;
   readonly #isMutation: boolean;
   readonly #open = new Set<CallAttempt>();
-  /** The latest attempt to send the request. If it fails or is slow, another one starts. Null once retries stop. */
+  /**
+   * The latest attempt to send the request. If that attempt fails or is slow, a new attempt starts. Null once the call
+   * has stopped retrying.
+   */
   #newest: CallAttempt | null = null;
   #deadlineMs: number;
   #hedgeDelayMs: number;

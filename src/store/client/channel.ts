@@ -22,7 +22,10 @@ const defaultTimeoutMs = 10_000;
  */
 const firstCallRoundTrips = 9;
 
-/** The login timeout. A slow login is not also sent to a second server, because password hashing is expensive. */
+/**
+ * The login timeout. Unlike slow reads, a slow login is not hedged by sending it to a second server, because password
+ * hashing is expensive.
+ */
 const loginTimeoutMs = 30_000;
 
 export class Channel {
@@ -78,7 +81,7 @@ export class Channel {
     return this.#main.connected();
   }
 
-  /** Makes a stream's error retryable if an etcd learner rejected the stream. See `FailoverConnection.interpret`. */
+  /** Makes a stream's error retryable if an etcd learner rejected the stream. See `FailoverConnection.reclassify`. */
   interpret(error: GrpcError): GrpcError {
     return this.#main.reclassify(error);
   }
@@ -97,7 +100,10 @@ export class Channel {
     return this.#login?.isTokenOutdated(metadata, error) ?? false;
   }
 
-  /** Discards the token in this metadata, so that the next call logs in again. False if the client has no user. */
+  /**
+   * Discards the auth token in `metadata`, so that the next call logs in again. Returns false if the client has no
+   * credentials.
+   */
   logInAgain(metadata: Headers): boolean {
     this.#login?.discardToken(metadata);
     return this.#login !== null;

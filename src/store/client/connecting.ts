@@ -35,7 +35,7 @@ export class ClosedByServer extends GrpcError {}
 /**
  * Dials the endpoints in order, with staggered starts, and returns the connection to the first server that responds.
  *
- * @param closed closes the connection
+ * @param closed a signal that closes the connection when it is aborted
  * @throws GrpcError if no server can be reached. The code `failedPrecondition` means that a retry will not help
  */
 export function connectToAny(

@@ -39,7 +39,10 @@ const permanentCodes: readonly number[] = [
   codes.unimplemented,
 ];
 
-/** Whether a failed campaign is worth retrying. A rejection by a learner is, because the learner will be promoted. */
+/**
+ * Whether a failed campaign is worth retrying. A rejection by a learner is retried, because the learner will be
+ * promoted.
+ */
 const isRetryable = (error: StoreError): boolean =>
   !permanentCodes.includes(error.code) || isApiError(error, 'atLearner');
 

@@ -1,4 +1,7 @@
-/** Types for a server's address. They are part of the client's published types, so they import no X.509 code. */
+/**
+ * Types for a server's address. This module must not import X.509 code, because it is part of the client's published
+ * type declarations.
+ */
 
 import type { TLSSocket } from 'node:tls';
 import type { SocketAddress } from '../../common/socket-address.ts';

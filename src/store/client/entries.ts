@@ -59,7 +59,10 @@ function bytesOf(encoded: unknown): Uint8Array {
 
 const quoted = (key: string): string => JSON.stringify(fromByteString(key));
 
-/** Prefixes the error's message in place. It is not wrapped, because programs catch codec errors by class. */
+/**
+ * Adds `context` to the start of the error's message. The error is modified rather than wrapped, because applications
+ * catch codec errors by their class.
+ */
 export function withContext(error: unknown, context: string): unknown {
   const reason = messageOf(error);
   const message = `${context}: ${reason}`;

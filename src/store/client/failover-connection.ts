@@ -13,8 +13,8 @@ export interface FailoverOptions {
   /** Aborting this signal closes the connections. */
   readonly closed: AbortSignal;
   /**
-   * Another connection to use while this one reconnects. A server at its connection limit may accept only one of the
-   * two.
+   * Another connection to use while this one reconnects. This matters if a server is at its connection limit, and
+   * accepts only one of the client's two connections.
    */
   readonly fallback?: FailoverConnection;
 }
@@ -82,8 +82,8 @@ export class FailoverConnection {
     const first = this.#next++ % endpoints.length;
     const inOrder = [...endpoints.slice(first), ...endpoints.slice(0, first)];
     const client = await connectToAny(inOrder, closed);
-    // The connection is being replaced because its server may be dead. The fallback connection may lead to the same
-    // server, so close it too if it is idle, before a write is lost on it.
+    // The current connection is being replaced because its server may be dead. The fallback connection may lead to the
+    // same server, so close it too if it is idle. Otherwise a write could be sent to the dead server and be lost.
     if (this.open !== null && fallback?.open?.openCalls === 0) fallback.open.retire();
     this.#current?.retire();
     this.#current = client;

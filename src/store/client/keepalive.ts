@@ -13,7 +13,7 @@ const tickMs = 1000;
 /** The server is pinged after this many ticks without input. */
 const pingAfterTicks = 2;
 
-/** The ping timeout. */
+/** How many ticks to wait for the response to a ping. */
 const pingTimeoutTicks = 5;
 
 /** etcd disconnects a client that pings more often than every 5 s. */

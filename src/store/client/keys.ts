@@ -61,8 +61,8 @@ export function keysOf(signature: Signature, keys: unknown): Span {
 }
 
 /**
- * Whether an extra property in a `{ prefix }` argument can be ignored. Reads ignore extra properties, except for
- * options, which belong in the second argument.
+ * Whether an extra property in a `{ prefix }` argument can be ignored. Read methods ignore extra properties unless they
+ * are option names, because options must be passed in the second argument.
  */
 const isUnrelated = ({ names, hints = [], ignoredNames }: Signature, name: string): boolean =>
   ignoredNames !== undefined &&

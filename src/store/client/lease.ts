@@ -161,7 +161,8 @@ export class Lease {
     const channel = this.#channel;
     const request = leaseRequest.encode({ ID: this.id });
     const revoking = channel.call('/etcdserverpb.Lease/LeaseRevoke', request, leaseCallOptions);
-    // Pending releases share one deadline, so that an unreachable store delays a series of releases only once.
+    // All pending `release` calls share one deadline. If the store is unreachable, releasing several leases in a row
+    // therefore takes one timeout in total, rather than one per lease.
     channel.oldestRelease ??= { askedMs: monotonicMs() };
     const oldest = channel.oldestRelease;
     return new Promise((resolve) => {
@@ -178,7 +179,7 @@ export class Lease {
     });
   }
 
-  /** Releases the lease at the end of its block, with `await using`. */
+  /** Releases the lease when a variable declared with `await using` goes out of scope. */
   [Symbol.asyncDispose](): Promise<void> {
     return this.release();
   }
@@ -223,7 +224,7 @@ export function leaseIdOf(signature: Signature, lease: unknown): bigint {
   );
 }
 
-/** The lifetime of a key. Without either option, it stays until it is deleted. */
+/** Options for a key's lifetime. With neither `ttlSeconds` nor `lease`, the key exists until it is deleted. */
 export interface PutOptions {
   /**
    * The key expires this many seconds after the call. Expiry may be late by 7 % or 2 s, and more after a leader change.

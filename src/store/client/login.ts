@@ -39,7 +39,7 @@ export class Login {
     this.#metadata = await this.#authenticate(this.#request).then(
       (response) => ['token', authenticateResponse.decode(response).token],
       (error: Error) => {
-        // A client with credentials also works when authentication is disabled.
+        // If authentication is disabled, ignore the credentials and send calls without a token.
         if (isApiError(error, 'authNotEnabled')) return [];
         throw error;
       },

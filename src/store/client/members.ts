@@ -131,8 +131,8 @@ function sentChangesOf(channel: Channel): Set<string> {
 export async function addMember(channel: Channel, address: unknown): Promise<Member> {
   checkAddress(signatures.addMember, address);
   const localMembers = await listMembers(channel, false);
-  // After a second voter is added, etcd has no quorum until that voter starts, so a linearizable read would fail. Use
-  // the first member's local member list, which is up to date.
+  // When a single-member etcd cluster gains a second voter, it has no quorum until that voter starts, so a linearizable
+  // read would fail. In that case, use the running member's local member list, which is up to date.
   const hasUnstartedSecondVoter =
     localMembers.length === 2 && localMembers.some((it) => it.name === '' && !it.isLearner);
   const members = hasUnstartedSecondVoter ? localMembers : await listMembers(channel, true);
@@ -178,7 +178,8 @@ export async function removeMember(
     await sendChange(channel, 'MemberRemove', memberUpdateRequest.encode({ ID }));
   } catch (error) {
     if (!isApiError(error as Error, 'memberNotFound')) throw error;
-    // An earlier call has just removed the member. Retry once, because that removal may not be complete yet.
+    // An earlier `removeMember` call has just removed the member. Retry once, because that removal may still be in
+    // progress.
     if (!isRetry) await removeMember(channel, nameOrId, true);
   }
 }

@@ -41,7 +41,8 @@ const newestFirst = { sortOrder: 2, sortTarget: 2 } as const;
 /**
  * Creates a key under `NAME/`, and waits until it is the oldest one there. Returns its create revision.
  *
- * @throws StoreError when the lease has ended, or the reason of the signal
+ * @throws StoreError if the lease has ended
+ * @throws the signal's reason if the signal is aborted
  */
 export async function waitForOwnership(options: OwnershipOptions): Promise<number> {
   const { name, hold, signal } = options;
@@ -75,8 +76,8 @@ export async function waitForOwnership(options: OwnershipOptions): Promise<numbe
 export class LockHeldError extends Error {}
 
 /**
- * Creates a key under `NAME/` only if there is no other, so a failed attempt blocks nobody. Returns its create
- * revision.
+ * Creates a key under `NAME/` only if no other key exists there, so that a failed attempt blocks no other client.
+ * Returns the key's create revision.
  *
  * @throws LockHeldError
  */
@@ -140,7 +141,8 @@ function waitForDeletion(
       deliver(events) {
         if (events.some(({ type }) => type === eventTypes.delete)) end(resolve);
       },
-      // If the events are compacted, the caller reads the keys again.
+      // If the watch fails, for example because its revision was compacted, resolve so that the caller reads the keys
+      // again.
       fail: () => end(resolve),
     });
     if (signal.aborted) end(() => reject(signal.reason));

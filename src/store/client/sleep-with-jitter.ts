@@ -7,7 +7,7 @@ import { after } from '../../common/timers.ts';
 /**
  * Waits for a random time between `ms / 2` and `ms`, so that waiting clients do not all retry together.
  *
- * @param closed ends the wait
+ * @param closed a signal that ends the wait early when it is aborted
  */
 export async function sleepWithJitter(ms: number, closed: AbortSignal): Promise<void> {
   if (closed.aborted) return;

@@ -339,13 +339,13 @@ export class StoreClient<Value> {
     return this.#acquire(lockNameOf(signature, name), '', options);
   }
 
-  /** Like `lock`, but returns null if another caller holds the lock, or waits for it. */
+  /** Like `lock`, but returns null if another caller is holding the lock or is already waiting for it. */
   tryLock(name: string, options?: HoldOptions): Promise<Hold | null>;
   async tryLock(name: string): Promise<Hold | null> {
     const signature = signatures.tryLock;
     const options = resolveHoldOptions(signature, optionsAt(signature, arguments, 1));
     const key = lockNameOf(signature, name);
-    // Read first, so that trying a held lock costs no write.
+    // Read first, so that no write is needed if the lock is already held.
     const others = { countOnly: true, ...prefixSpan(`${key}/`) };
     if (
       (await read(this.#channel, others, { ...defaultReadOptions, signal: options.signal })).count >
@@ -491,12 +491,12 @@ export class StoreClient<Value> {
     this.#channel.close();
   }
 
-  /** Closes the client at the end of its block, with `using`. */
+  /** Closes the client when a variable declared with `using` goes out of scope. */
   [Symbol.dispose](): void {
     this.close();
   }
 
-  /** Closes the client at the end of its block, with `await using`. */
+  /** Closes the client when a variable declared with `await using` goes out of scope. */
   async [Symbol.asyncDispose](): Promise<void> {
     this.close();
   }

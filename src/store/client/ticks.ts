@@ -25,8 +25,8 @@ import { StoreError } from './errors.ts';
 import { signatures } from './signatures.ts';
 
 /**
- * How far in the future a job's last claimed run may be. A later time must come from a wrong clock, and is reported as
- * an error, because it would silently block the job until then.
+ * How far in the future the timestamp of a job's last claimed run may be. A later timestamp can only come from a wrong
+ * clock. It is reported as an error, because it would otherwise silently block the job until that time.
  */
 const maxAheadMs = 3_600_000;
 

@@ -66,7 +66,7 @@ export class WatchMultiplexer {
 
   add(subscription: Subscription): number {
     const id = this.#nextId++;
-    // Assume that an explicit start revision came from the current store.
+    // Assume that the store has not been restored or replaced since the caller obtained an explicit start revision.
     if (subscription.next > 0) subscription.store ??= this.#channel.sameStore.signal;
     this.#subscriptions.set(id, subscription);
     if (this.#stream !== null) this.#create(this.#stream, id, subscription);

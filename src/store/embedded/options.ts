@@ -105,7 +105,8 @@ export const storeOptionKinds: OptionKinds<StoreOptions<never>> = {
 };
 
 /**
- * Rejects every unknown option. If `dataDir` were ignored, for example, the store would be temporary and lose its data.
+ * Rejects every unknown option. If a wrong name such as `dataDir` were silently ignored, the store would be temporary
+ * and lose its data.
  *
  * @throws TypeError
  */

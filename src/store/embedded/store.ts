@@ -48,8 +48,9 @@ export interface Store<Value = string> extends AsyncDisposable {
 }
 
 /**
- * How long `stop` waits for the leadership transfer, and then again for other clients' open calls. The timeout is
- * short, because a process supervisor is waiting for the exit, and the other members may be stopping too.
+ * How long `stop` waits for each of two steps: the leadership transfer, and the completion of other clients' open
+ * calls. The timeout is short, because a process supervisor is waiting for the exit, and the other members may be
+ * stopping too.
  */
 const stopWaitMs = 300;
 

@@ -149,7 +149,10 @@ export class AccessControl {
     this.#setUser({ name, password, since: this.#revision + 1, roles: [] });
   }
 
-  /** Rejects a change that would remove the root user, the root role or their link while authentication is enabled. */
+  /**
+   * While authentication is enabled, rejects a change that would delete the root user or the root role, or revoke that
+   * role from that user.
+   */
   #ensureNotRoot(...names: readonly string[]): void {
     ensure(!this.#isEnabled || names.some((name) => name !== root), 'invalidAuthManagement');
   }

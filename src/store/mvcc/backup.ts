@@ -18,7 +18,10 @@ export function* visitVersions(
   for (const scan = new Scan(live, thresholds); !scan.isAtEnd; ) {
     for (const [, kv] of yield* scan.next()) yield* take(kv);
   }
-  /** Visits a version older than the compacted revision only if it was still current at that revision. */
+  /**
+   * Handles a version that is older than the compacted revision: visits it only if it was still the key's current
+   * version at that revision.
+   */
   function* takeEarly(kv: Version, following?: Version): Steps<void> {
     const next = following?.key === kv.key ? following : yield* valueAt(live, kv.key);
     if (next !== undefined && next.modRevision > compactRevision) yield* take(kv);

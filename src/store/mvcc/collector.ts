@@ -34,7 +34,7 @@ export class Collector {
    * tombstones on disk again would be slow.
    */
   #collectedUntil = '';
-  /** The key at which to resume deleting the versions that the compacted revision itself overwrote. */
+  /** The resume position for deleting the versions that were overwritten at exactly the compacted revision. */
   #droppedUntil = '';
   /** The `until` revision of the previous `collect` call. */
   #until = 0;

@@ -11,7 +11,7 @@ import { delimited, type Version, type VersionsView } from './versions.ts';
  */
 export const keyCopies = 6;
 
-/** The size of an entry without its key. */
+/** The estimated size of a storage engine entry, excluding its key. */
 const entryBytes = 45;
 
 /** Estimates the bytes written to move a version into the history. Large values, stored separately, are not copied. */

@@ -43,7 +43,10 @@ export class DeferredDeletion {
   readonly #rewritten = new MemoryMap<true>();
   #rewrittenBytes = 0;
   #rewrittenKeys = 0;
-  /** One set per `take` call that is waiting for the disk: the keys that other calls have removed in the meantime. */
+  /**
+   * Has one set for each `take` call that is waiting for the disk. The set collects the keys that other `take` calls
+   * remove during that wait.
+   */
   readonly #missed = new Set<Set<string>>();
 
   constructor(
@@ -68,8 +71,8 @@ export class DeferredDeletion {
   }
 
   /**
-   * An upper bound on the bytes written if the keys that were put into this deletion's range are deleted too. That
-   * second deletion could not be deferred, so it would copy the keys to the history immediately.
+   * An upper bound on the bytes that another deletion in this range would write. Such a deletion cannot be deferred, so
+   * it would immediately copy to the history every key that has been put into the range since this deletion.
    */
   get copyBytes(): number {
     return keyCopies * this.#rewrittenBytes + this.#rewrittenKeys * this.#thresholds.apartBytes;
@@ -80,7 +83,7 @@ export class DeferredDeletion {
     return !isEmpty(intersection(range, this.#rest));
   }
 
-  /** Records that a later command has created a key. */
+  /** Tracks a key that was put into the range after this deletion, so that the deletion does not remove it. */
   recordCreated(key: string): void {
     if (!isIn(this.#rest, key)) return;
     this.#rewritten.set(key, true);
@@ -91,7 +94,7 @@ export class DeferredDeletion {
     this.awaitsCompaction = false;
   }
 
-  /** Records that a later command has deleted a key. */
+  /** Stops tracking a key that was put after this range deletion, because a later command has deleted it again. */
   recordDeleted(key: string): void {
     if (this.#rewritten.get(key) === undefined) return;
     this.#rewritten.delete(key);
@@ -118,8 +121,8 @@ export class DeferredDeletion {
     const taken = found
       .map(([, version]) => version)
       .filter(({ key, modRevision }) => modRevision < this.origin.revision && !missed.has(key));
-    // Remove the keys before notifying concurrent calls. `delete` throws after a disk error, and those calls must not
-    // skip keys that were never removed.
+    // Remove the keys from `live` before telling concurrent `take` calls to skip them. `delete` throws after a disk
+    // error, and in the opposite order the other calls would skip keys that were never removed.
     for (const { key } of taken) versions.live.delete(key);
     for (const others of this.#missed) for (const { key } of taken) others.add(key);
     const rest = restOf(range, found, limit);

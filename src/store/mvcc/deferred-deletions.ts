@@ -8,7 +8,7 @@ import { everything, isIn, type KeyRange, oneKey } from './ordered-map.ts';
 import type { Steps } from './steps.ts';
 import type { Version, Versions, VersionsView } from './versions.ts';
 
-/** While puts into a deleted range are throttled, each put must first advance a deferred deletion by this many keys. */
+/** How many keys a deferred deletion must remove for each put into a deleted range, while such puts are throttled. */
 const keysPerRewrite = 10;
 
 /** The parts of the keyspace that deferred deletions use. */
@@ -78,8 +78,8 @@ export class DeferredDeletions {
   }
 
   /**
-   * Whether tracking the keys that were put into deleted ranges uses so much memory that further such puts must wait
-   * for the deferred deletions to advance.
+   * Whether puts into deleted ranges must wait for the deferred deletions to advance. Each such put is tracked in
+   * memory, so this is true when the tracked keys use too much of it.
    */
   get isOverrun(): boolean {
     return this.#rewrittenBytes > 4 * this.#thresholds.rewrittenBytes;
@@ -100,8 +100,8 @@ export class DeferredDeletions {
   }
 
   /**
-   * Whether a deletion at exactly the compacted revision is waiting for the next compaction, because disk space is low.
-   * Until then, its keys still count towards the database size.
+   * Whether low disk space has postponed a deferred deletion until the next compaction. This applies to a deletion at
+   * exactly the compacted revision. Until that compaction, the deleted keys still count towards the database size.
    */
   get isPostponed(): boolean {
     const compacted = this.#owner.compactRevision();
@@ -117,7 +117,8 @@ export class DeferredDeletions {
     if (origin.revision < compacted) return true;
     if (origin.revision > compacted) return !awaitsCompaction && !this.isLowOnSpace;
     // A deletion at exactly the compacted revision must still write tombstones, which can be larger than the deleted
-    // data. If disk space is low, it waits for the next compaction, after which no tombstones are needed.
+    // data. If disk space is low, the deletion is postponed until the next compaction, after which no tombstones are
+    // needed.
     return !this.isLowOnSpace || growthBytes <= this.disk.fileBytes;
   }
 
@@ -137,7 +138,8 @@ export class DeferredDeletions {
 
   /**
    * Whether a range deletion may be deferred. The number of deferred deletions is limited, but the limit is waived if
-   * the disk lacks the space to execute this deletion now. The member then rejects further deletions.
+   * the disk lacks the space to execute this deletion now. Once the limit has been waived, the member rejects further
+   * deletions.
    */
   *mayAdd(newest: VersionsView, range: KeyRange, keys: number): Steps<boolean> {
     const { manyKeys, deferredDeletions, reservedDeletions } = this.#thresholds;
@@ -194,8 +196,9 @@ export class DeferredDeletions {
     const { rewrittenBytes, stepKeys } = this.#thresholds;
     const range = oneKey(key);
     if (!this.overlaps(range)) return;
-    // Throttle the put by making it advance a deletion first. Skip this when disk space is low, because the history
-    // copies might not fit. Puts will then soon be rejected anyway, which bounds the memory used to track their keys.
+    // If tracking the keys put into deleted ranges uses too much memory, advance a deferred deletion before the put.
+    // Skip this when disk space is low, because copying the deleted keys to the history might fill the disk. The memory
+    // is still bounded in that case, because the member will soon reject puts.
     if (this.#rewrittenBytes > rewrittenBytes && !this.isLowOnSpace) {
       do yield* this.#advanceFullest();
       while (this.isOverrun && !this.isLowOnSpace);
@@ -222,8 +225,9 @@ export class DeferredDeletions {
     const versions = owner.versions;
     const taken = yield* deletion.take(versions, range, limit);
     if (isCollected) this.#thresholds.onMode?.('a deletion is carried out after its compaction');
-    // Compacted versions need not be copied to the history. Their tombstones are needed only if the deletion is at
-    // exactly the compacted revision, where a watch can still start.
+    // If the deletion's revision is already compacted, the removed versions need not be copied to the history.
+    // Tombstones are then needed only if the deletion is at exactly the compacted revision, because a watch can still
+    // start at that revision.
     if (isCollected) for (const version of taken) owner.forget(version);
     else owner.keep(taken);
     if (!isCollected || deletion.origin.revision === owner.compactRevision())

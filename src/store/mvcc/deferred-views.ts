@@ -128,8 +128,8 @@ function deletedIn(
         whenAll([live.read(part, readLimit, isReverse, maxBytes)], ([found = []]) => {
           for (const entry of found) if (entry[1].modRevision < revision) older.push(entry);
           const last = mayHaveMore(found, readLimit) ? found.at(-1)?.[0] : undefined;
-          // Even a read that is truncated by `maxBytes` must return two keys, because `derived` may filter out the
-          // first.
+          // Return at least two keys even if `maxBytes` truncates the read, because the `derived` view may filter out
+          // the first key.
           if (last === undefined || older.length >= (found.isCut ? 2 : limit))
             return Object.assign(older.slice(0, limit), { isCut: last !== undefined });
           return readOn(isReverse ? { ...part, to: last } : { ...part, from: `${last}\0` });

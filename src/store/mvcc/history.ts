@@ -128,8 +128,8 @@ function* readChanges(
 }
 
 /**
- * Whether a change record is needed to build the events that a filter selects. An unselected change may be needed too:
- * if a transaction changes a key twice, each event is built from both records.
+ * Whether a change record is needed to build the events that a filter selects. A change that the filter does not select
+ * may be needed too: if a transaction changes a key twice, each of the two events is built from both change records.
  */
 const isNeeded = ({ key, isDeletion, hidden }: ChangeRecord, { wants }: EventFilter): boolean =>
   wants(key, isDeletion) !== 'nothing' ||

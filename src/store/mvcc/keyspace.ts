@@ -146,8 +146,8 @@ export class Keyspace {
   }
 
   /**
-   * An upper bound on the bytes that one log entry's range deletions copy to the history. The bound is only exceeded
-   * when the disk has enough free space.
+   * An upper bound on the bytes that one log entry's range deletions copy to the history. They copy more than this only
+   * if the disk has enough free space for it.
    */
   get copyBytes(): number {
     const { isFull, isLowOnSpace, deferAboveBytes, copyBytes } = this.deferred;
@@ -277,10 +277,12 @@ export class Keyspace {
     const oldest = deferred.oldestRevision;
     if (oldest === undefined) return yield* this.#collect(compactRevision, limit);
     const { isDue } = deferred;
-    // Collect only below the oldest deferred deletion, whose history entries are not all written yet.
+    // Collect garbage only in revisions before the oldest deferred deletion, because that deletion has not written all
+    // of its history entries yet.
     const hasGarbage = yield* this.#collect(Math.min(compactRevision, oldest - 1), limit);
     if (!isDue) return hasGarbage;
-    // Until the deletion is compacted, removing a key costs five writes, so remove fewer per step.
+    // Until the deletion's revision is compacted, removing a key costs five writes, so remove a fifth as many keys per
+    // step.
     if (oldest > compactRevision) yield* deferred.execute(Math.ceil(limit / 5));
     else if (!hasGarbage) yield* deferred.execute(limit, deferred.oldestRevision === oldest);
     return !this.versions.hasEnded;
@@ -344,7 +346,7 @@ export class Keyspace {
       }
       this.#endRevision();
     }
-    // Remove the leases last, because concurrent reads still see the leased keys until this request finishes.
+    // Remove the leases after their keys, because concurrent reads still see those keys until this request finishes.
     for (const { id } of leases) this.leases.remove(id);
     return this.#revision;
   }
@@ -426,7 +428,7 @@ export class Keyspace {
 
   /** Defers a deletion if the limits allow, and otherwise executes it now. Returns the number of deleted keys. */
   *#defer(range: KeyRange, newest: VersionsView): Steps<number> {
-    // The count may be cached, so read an actual key to decide whether anything is deleted.
+    // `count` may return a cached result, so read an actual key to decide whether the range has anything to delete.
     const first = yield* awaited(newest.live.read(range, 1));
     if (first.length === 0) return 0;
     const count = yield* awaited(newest.live.count(range));

@@ -102,7 +102,7 @@ export class MemoryMap<Value> implements OrderedMap<Value> {
     return this.#split(node, isAppended ? maxItems : keys.length >>> 1);
   }
 
-  /** Moves the items from `middle` on to a new node. */
+  /** Moves the items at index `middle` and above into a new node. */
   #split(node: Node<Value>, middle: number): Node<Value> {
     const keys = node.keys.splice(middle);
     const values = node.values?.splice(middle) ?? null;
@@ -175,7 +175,8 @@ function emptyLeaf<Value>(owner: object): Node<Value> {
 }
 
 /**
- * Creates an empty array of general elements. V8 assumes that `[]` holds integers, and deoptimizes on the first string.
+ * Creates an empty array that V8 expects to hold any type of element. With a plain `[]`, V8 assumes integers, and
+ * deoptimizes when the first string is added.
  */
 const noItems = <Item>(): Item[] => [null as Item].slice(1);
 
@@ -196,7 +197,7 @@ function childAt(keys: readonly string[], key: string): number {
   return low - 1;
 }
 
-/** The leaf that has a key, or would have it. */
+/** Returns the leaf that contains `key`, or into which `key` would be inserted. */
 function leafFor<Value>(root: Node<Value>, key: string): Leaf<Value> {
   let node = root;
   while (node.children !== null) node = node.children[childAt(node.keys, key)] as Node<Value>;

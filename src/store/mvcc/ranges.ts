@@ -220,7 +220,7 @@ function* streamLatest(
   while (count < limit) {
     const batchSize = Math.min(step, limit - count);
     const found = live.read(rest, batchSize, false, thresholds.stepBytes / (count === 0 ? 8 : 1));
-    // Inlines the synchronous case of `awaited`, whose generator would slow a short range read by 5 %.
+    // Call `awaited` only for a promise, because creating its generator would slow a short range read by 5 %.
     if (!(found instanceof Promise)) yield;
     const entries = found instanceof Promise ? yield* awaited(found) : found;
     count += entries.length;
@@ -254,7 +254,10 @@ function hasManyVersions(old: Entries<Version>, firstPairs: number): boolean {
 /** A batch of versions that was read ahead from the `live` or the `old` map. */
 interface Window {
   readonly entries: Entries<Version>;
-  /** The key at which the batch was cut off, so that unread versions may follow. Null at the end of the range. */
+  /**
+   * The key at which the batch was cut off. Versions from this key on may not have been read yet. Null if the batch
+   * reaches the end of the range.
+   */
   readonly end: string | null;
 }
 
@@ -296,7 +299,10 @@ function* streamHistorical(
     oldWindow =
       restOf(oldWindow, from) ?? (yield* readWindow(old, oldRange(rest), step, stepBytes));
     const [newer, older] = [liveWindow.entries, oldWindow.entries];
-    /** The keys at which the two batches were cut off. From the lower one on, keys may have unread versions. */
+    /**
+     * The keys at which the `live` and `old` batches were cut off. Any key at or after the smaller of the two may have
+     * versions that are not read yet.
+     */
     const ends: string[] = [liveWindow.end, oldWindow.end].filter((key) => key !== null);
     step = hasManyVersions(older, firstPairs)
       ? firstPairs

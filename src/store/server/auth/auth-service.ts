@@ -64,7 +64,7 @@ export function authService(options: LoginOptions): Methods {
     [`${service}UserChangePassword`]: unary((bytes, call) => {
       const { name, password, hashedPassword } = passwordRequest.decode(bytes);
       const set = (hash: string): void => {
-        // A user that was added without a password never gets one.
+        // If the user was created without a password, ignore the new password.
         const hasNoPassword = machine.access.find(name)?.password === '';
         const request = passwordRequest.encode({ name, hashedPassword: hasNoPassword ? '' : hash });
         proposeChange('UserChangePassword', request, call);

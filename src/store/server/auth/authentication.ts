@@ -82,8 +82,8 @@ function authenticated(path: string, method: Method, options: AuthenticationOpti
     if (rootOnlyMethods.has(path)) rights?.requireRoot();
   };
   /**
-   * Whether authentication is disabled. Records the user in a client certificate even then, because authentication may
-   * be enabled while a stream is open.
+   * Whether authentication is disabled. If the client has a certificate, this identifies its user in either case,
+   * because authentication may be enabled later, while a stream is still open.
    */
   const isAuthDisabled = (call: UnaryCall): boolean => {
     if (!machine.access.isEnabled && call.certificateName !== undefined) identify(call, options);
@@ -166,9 +166,9 @@ function identify(
 }
 
 /**
- * Fails a stream from etcd's Go client if its token is only valid at another member. That client logs in before each
- * stream, and may get such a local token from a member that is out of service. It gives up on a rejected watch or lease
- * renewal, but logs in again if the whole stream fails.
+ * Fails a stream from etcd's Go client if its token is valid only at another member. The Go client logs in before each
+ * stream, and may get such a token from a member that is out of service. The whole stream must fail, because only then
+ * does the client log in again. If just a watch or a lease renewal were rejected, the client would give up.
  *
  * @throws GrpcError with the code `unavailable`
  */

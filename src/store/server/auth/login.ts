@@ -122,7 +122,7 @@ async function logInLocally(
 ): Promise<void> {
   const { access } = member.machine;
   if (user !== root && !access.isRoot(user)) return;
-  // The `unavailable` code makes clients retry, which succeeds once the quorum is back.
+  // The `unavailable` code makes clients retry the login, which will succeed once a quorum is available again.
   if (!hasCompleteLocalState(member))
     throw new GrpcError(codes.unavailable, incompleteStateMessage);
   const { isEnabled, revision } = access;

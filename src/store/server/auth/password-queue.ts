@@ -16,7 +16,10 @@ import type { OnStep } from '../passwords/bcrypt.ts';
 /** The maximum number of queued hashes. */
 const maxQueuedJobs = 200;
 
-/** After a client has timed out, other clients are assumed to have the same timeout for this long. */
+/**
+ * How long the queue remembers a client's timeout. During this time, it assumes that other clients have the same
+ * timeout.
+ */
 const timeoutMemoryMs = 10_000;
 
 export interface Caller {

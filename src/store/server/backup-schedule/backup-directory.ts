@@ -18,7 +18,10 @@ export const callTimeoutMs = 30_000;
 const hashBytes = 32;
 const chunkBytes = 2 ** 20;
 
-/** O_DIRECT reads need a buffer aligned to the disk's block size, and Node.js has no aligned allocation. */
+/**
+ * The step size and the limit of the search for an aligned buffer offset. O_DIRECT reads need a buffer aligned to the
+ * disk's block size, and Node.js cannot allocate one directly.
+ */
 const alignment = { step: 8, max: 4096 } as const;
 
 /** A `catch` handler that turns ENOENT into null, because another member may have deleted the file. */
@@ -41,7 +44,8 @@ export class BackupDirectory extends AuxiliaryVolume {
   }
 
   /**
-   * Creates a directory and its parents. Unlike a recursive `mkdir`, it fsyncs each parent and keeps the real error.
+   * Creates a directory and its parents. Unlike a recursive `mkdir`, this fsyncs each parent, and throws the original
+   * error of the step that failed.
    */
   async #create(path: string): Promise<void> {
     const parent = dirname(path);

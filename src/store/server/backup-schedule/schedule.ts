@@ -54,7 +54,8 @@ const pollMs = { idle: 10_000, due: 250 } as const;
 const backoffFactor = 10;
 
 /**
- * A backup is overdue after two intervals plus this grace period. Nothing is reported for this long after startup.
+ * A backup is reported as overdue after two intervals plus this grace period. The same grace period applies after
+ * startup, before anything is reported.
  */
 const graceMs = 5000;
 

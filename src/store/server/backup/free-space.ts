@@ -9,7 +9,7 @@ import { DataError } from '../directory/data-error.ts';
 /** A file cannot be written, because its disk has too little free space. */
 class InsufficientSpaceError extends DataError {
   override readonly name: string = 'InsufficientSpaceError';
-  /** With the code ENOSPC, a member that is restoring at startup waits for free space, as for any full disk. */
+  /** The same code as for a full disk, so that a member that restores a backup at startup waits for free space. */
   readonly code = 'ENOSPC';
 }
 

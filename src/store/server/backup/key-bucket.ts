@@ -84,7 +84,8 @@ export function* visitKeyBucket(
     if (pair === null) break;
     yield* visitEvent(pair.revision, false, pair);
   }
-  // For uncompacted revisions, follow the `changes` map, which also has the deletions and the order within a revision.
+  // For uncompacted revisions, iterate over the `changes` map, because it also records deletions and the order of
+  // changes within a revision.
   const puts = new Map<string, SortedPair>();
   const range = { from: sortable(state.compactRevision), to: null };
   for (const scan = new Scan(state.changes, state.thresholds, range); !scan.isAtEnd; ) {

@@ -9,7 +9,10 @@ const clamp = (value: number, min: number, max: number): number =>
 export const sortBytesOf = (budgetBytes: number): number =>
   clamp(budgetBytes / 32, mebibyte, 32 * mebibyte);
 
-/** Key-value pairs up to this size are copied into the sort. Larger ones are read again from their source. */
+/**
+ * Key-value pairs up to this size are copied into the external sort's records. Larger pairs are only referenced there,
+ * and are read from their source again after sorting.
+ */
 export const maxCopiedBytes = 1024;
 
 /** Returns the maximum number of backups that a member streams to clients concurrently. */

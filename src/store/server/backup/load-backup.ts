@@ -120,7 +120,7 @@ class Loader {
   readonly #versions: EngineVersions;
   readonly #options: LoadOptions;
   readonly #events: ExternalSort;
-  /** The external sorts that reorder the entries of the three maps that are not ordered by user key. */
+  /** One external sort for each of the three maps whose order differs from the order of the user keys. */
   readonly #changes: ExternalSort;
   readonly #leased: ExternalSort;
   readonly #values: ExternalSort;
@@ -309,7 +309,8 @@ class Loader {
           bytes += key.length + value.length;
           if (bytes > checkedUntil) {
             checkedUntil = bytes + spaceCheckBytes;
-            // Require space for the whole table so far, because the engine may not have written any of it yet.
+            // Require free space for all bytes added to this SSTable so far, because the engine may not have written
+            // any of them to disk yet.
             checkFreeSpace(directory, checkedUntil);
           }
           yield [map.keyOf(key), value];

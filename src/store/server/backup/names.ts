@@ -15,7 +15,7 @@ export interface BackupName {
   /** Identifies the cluster that was backed up: see `clusterTag`. */
   readonly cluster: string;
   readonly revision: number;
-  /** A sequence number that orders a cluster's backups without relying on clocks: see `nextNumber`. */
+  /** A sequence number that orders a cluster's backups without relying on clocks: see `nextSequenceNumber`. */
   readonly number: number;
 }
 

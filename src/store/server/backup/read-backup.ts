@@ -110,7 +110,8 @@ async function withOpenFile<Result>(
   try {
     return await use(new OpenFile(file));
   } catch (error) {
-    // After a read error the backup may still be good, so do not fall back to an older one.
+    // An I/O error does not mean that the backup is corrupt, so throw an error that causes no fallback to an older
+    // backup.
     if ((error as NodeJS.ErrnoException).syscall === 'read')
       throw new ReadError(path, error as Error);
     if (!(error instanceof BoltError || error instanceof ProtobufError)) throw error;
@@ -218,8 +219,8 @@ export class Backup {
     this.sha256 = sha256;
     this.meta = new Map(reader.entries('meta'));
     this.#users = readUsers(reader);
-    // The bbolt transaction ID shows which program wrote the file last: etcd commits at every start, this store never
-    // does.
+    // The bbolt transaction ID shows which program wrote the file last. etcd raises the ID by committing at every
+    // start, whereas this store always leaves it at 1.
     this.access = reader.transaction > 1n ? this.#users.inEtcd : this.#users.inStore;
     this.compactRevision = compactRevisionIn(this.meta);
     this.#reader = reader;
@@ -243,8 +244,8 @@ export class Backup {
   }
 
   /**
-   * The users and roles to use if etcdutl restored this file, but etcd never ran on it. Only valid after `events()` has
-   * been fully iterated.
+   * The users and roles to use if this file was restored with etcdutl, but etcd has never been started on it. Only
+   * valid after `events()` has been fully iterated.
    */
   get accessIfUnused(): AccessState {
     return this.#users.isUnchangedSinceBackup(this.#lastEventRevision)

@@ -104,8 +104,8 @@ export async function restoredStateFrom(
 }
 
 /**
- * A member state that starts from copies of the SSTables in another data directory. The log store has locked that
- * directory by the time the tables are copied.
+ * A `MemberState` that is initialized by copying the SSTables from another data directory. The log store already holds
+ * the lock on that directory when the tables are copied.
  */
 class CopiedState extends MemberState {
   readonly #from: string;

@@ -34,7 +34,10 @@ const maxQueuedBackups = 8;
 /** How many bytes may be queued for a client. */
 const maxQueuedBytes = 256 * 1024;
 
-/** The timeout for a client that reads nothing, in milliseconds. It is shorter while another backup is waiting. */
+/**
+ * How long a client may go without reading before its backup is aborted, in milliseconds. The shorter timeout applies
+ * while another backup is waiting.
+ */
 const idleTimeoutMs = { alone: 300_000, withOthers: 10_000 } as const;
 
 export function snapshotService(member: Member, options: SnapshotOptions): Methods {

@@ -114,8 +114,9 @@ export function readUsers(reader: Pick<BoltReader, 'entries'>): StoredUsers {
     isEnabled: isOn(keys.isEnabled) || (!isEtcdView && isOn(keys.isEnabledInStore)),
     revision,
     users: users.map(({ name, password, roles: granted, options }) => {
-      // In etcd, a user whose password is merely empty can be given a new one. Substitute a hash that matches nothing,
-      // because here an empty hash means that the user can never have a password.
+      // In etcd, a user with an empty password can be given a password later, unless `noPassword` is set. In this
+      // store, an empty hash means that the user can never have a password, so substitute a hash that matches no
+      // password.
       const isEmptied = isEtcdView && password === '' && !options?.noPassword;
       return { name, password: isEmptied ? unknownPassword : password, since: 1, roles: granted };
     }),

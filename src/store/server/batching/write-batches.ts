@@ -23,13 +23,15 @@ export interface WriteBatchesOptions {
     bytes: number,
     limitMs: number,
   ) => Promise<Outcome<Uint8Array>>;
-  /** Returns the time until which writes may exceed their timeout, because large messages are crossing a slow link. */
+  /**
+   * Returns the time until which write timeouts are extended because large messages are being sent over a slow link.
+   */
   readonly slowUntilMs: () => number;
   /** Returns the load on the state machine: see `Replica.machineLoad`. */
   readonly machineLoad: () => MachineLoad;
   /** Whether all members understand batches. Until then, each write is sent alone. */
   readonly isSupported: () => boolean;
-  /** Batches are sent through `defer`, so that they include all requests that were received together. */
+  /** Sending a batch is postponed with `clock.defer`, so that it includes all requests that were received together. */
   readonly clock: Pick<Clock, 'now' | 'after' | 'defer'>;
   readonly thresholds: Thresholds;
 }

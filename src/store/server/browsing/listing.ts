@@ -89,7 +89,8 @@ export async function listVersions(
   const versions: Excerpt[] = [];
   let kv = (await live.read(range, 1))[0]?.[1] ?? (await oldVersions.next());
   for (; kv !== undefined; kv = await oldVersions.next()) {
-    // Stop at the compacted revision, because older versions stay in `old` until they are garbage-collected.
+    // Stop at the compacted revision. Older versions must not be listed, although they stay in `old` until they are
+    // garbage-collected.
     const isOldest = kv.modRevision <= compactRevision;
     if (isOldest && kv.version === 0) break;
     if (versions.length === maxVersions) return { versions, more: true };

@@ -11,7 +11,7 @@ import { copyString } from './pair-cursor.ts';
 /** The maximum number of prefixes and keys in a result. */
 const maxNames = 25;
 
-/** Keys are truncated to this length, so longer keys that only differ after it are reported as one prefix. */
+/** Keys are truncated to this length. Keys that differ only beyond this length are therefore reported as one prefix. */
 const maxNameBytes = 512;
 
 /**

@@ -90,7 +90,10 @@ export class AddressBook {
   #isRefused = false;
   #hasLeft = false;
   #isSaved = true;
-  /** The last log index when this member first saw itself outside Raft's membership; null while it is inside. */
+  /**
+   * The last log index at the time when this member first found itself missing from the Raft configuration. Null while
+   * this member is in the configuration.
+   */
   #removalSeenAtIndex: number | null = null;
   /**
    * Maps each removed member to the last log index at the time when it was first seen outside the Raft configuration.
@@ -104,7 +107,7 @@ export class AddressBook {
     this.#level = options.bootstrap.level ?? 0;
   }
 
-  /** The cluster's feature level. Like the addresses, it is available before the log is read. */
+  /** The cluster's feature level. It is stored in members.json, so it is available before the Raft log is read. */
   get level(): number {
     return this.#level;
   }
@@ -133,8 +136,8 @@ export class AddressBook {
   }
 
   /**
-   * Writes members.json. The data directory must exist. If the file exists already, a full disk does not fail the
-   * start.
+   * Writes members.json. The data directory must exist. If the file already exists, a write that fails because the disk
+   * is full does not prevent the member from starting.
    */
   start(): void {
     const { flags, files } = this.#options;
@@ -212,10 +215,11 @@ export class AddressBook {
   }
 
   /**
-   * Adds members that joined while this member was offline. If such a member is the leader, this member cannot learn of
-   * it from the log, because it accepts entries only from known peers.
+   * Adds the members that joined while this member was offline. The Raft log is not enough for that: this member
+   * accepts entries only from known peers, and one of the new members may be the leader.
    *
-   * A member that is waiting for admission also updates known addresses, which may have come from a lagging peer.
+   * While this member is waiting for admission, the addresses that it already knows are updated too, because they may
+   * have come from a lagging peer.
    */
   learnMembers({ members, isNewest, identity }: Introduction): void {
     const { removed } = this.#options.machine.roster;
@@ -256,14 +260,14 @@ export class AddressBook {
     this.#leave();
   }
 
-  /** Stops this member once its removal is committed. The others need it until then. */
+  /** Stops this member once its removal is committed. Until then, the other members may need it for a quorum. */
   #leave(): void {
     if (this.#isLeaving) return;
     this.#isLeaving = true;
     const { clock, log, stop, status } = this.#options;
     log('warn', 'this member was removed from the cluster');
     const cancel = clock.every(pollMs, () => {
-      // The member may still be starting.
+      // The Raft status is null while this member is still starting.
       if (status() === null || (!this.#isOutsideMembership() && !this.#isRefused)) return;
       cancel();
       this.#hasLeft = true;

@@ -48,7 +48,7 @@ export interface Bootstrap {
   readonly first: readonly string[];
   /** The other nodes that this one can reach, and where they listen: host:port. */
   readonly addresses: { readonly [node: string]: string };
-  /** Whether each of these addresses uses TLS. In earlier versions, either all or none do. */
+  /** Whether each of these addresses uses TLS. Earlier versions used TLS for either all addresses or none. */
   readonly isSecure?: { readonly [node: string]: boolean };
   /** The initial members and their URLs, if they were imported from etcd's data. They override `--initial-cluster`. */
   readonly etcdPeerURLs?: readonly (readonly [node: string, urls: readonly string[]])[];
@@ -132,7 +132,8 @@ async function searchCluster(
     const found = findOwnCluster(responses, flags);
     checkLevel(found?.level ?? 0);
     const self = found === null ? undefined : findSelf(found, flags);
-    // Only a joining member needs a response that a quorum has confirmed.
+    // A member that joins an existing cluster acts only on a quorum-confirmed response. Other members act on any
+    // response.
     const isAuthoritative = found?.isNewest === true || !isJoining;
     if (isAuthoritative && self?.hasStarted && !(flags.isRejoining && found?.identity)) {
       const cause = `${flags.name} has been a member of this cluster, but its data directory is empty`;
@@ -165,7 +166,10 @@ async function searchCluster(
   }
 }
 
-/** Returns the stored bootstrap, or null for a new directory. Once a log store exists, the token flag is ignored. */
+/**
+ * Returns the bootstrap stored in the data directory, or null for a new directory. Once a log store exists,
+ * `--initial-cluster-token` is ignored.
+ */
 async function storedBootstrap(
   flags: MemberFlags,
   host: Host,
@@ -240,8 +244,9 @@ export const configuredAddresses = (
   Object.fromEntries([...initialCluster].map(([member, [url = '']]) => [member, hostOf(url)]));
 
 /**
- * Applies the addresses from the flags to a freshly restored directory. `restore` fixes the set of members, but their
- * addresses may change until the first start, which stores a feature level. Addresses imported from etcd are kept.
+ * Applies the addresses from the flags to a freshly restored directory. `restore` determines the set of members, but
+ * the flags may change their addresses until the first start. A directory that was never started is recognized by
+ * having no feature level. Addresses imported from etcd are kept.
  */
 function withRestoredAddresses(
   stored: Bootstrap | null,
@@ -254,8 +259,9 @@ function withRestoredAddresses(
 }
 
 /**
- * Rejects a copy of another member's directory, because both processes would vote as that member. A copy is detected by
- * its address. A member is accepted if it has moved to an unused address, or if its flags contain its original address.
+ * Rejects a data directory that was copied from another member, because two processes would then vote as that member.
+ * The directory counts as a copy if this process is configured with the address of a different member than the
+ * directory's owner. It is accepted if the flags contain the owner's original address, or only unused addresses.
  */
 function checkDirectoryOwner({ node, addresses, published }: Bootstrap, flags: MemberFlags): void {
   const { name, dataDir, listenPeerUrls, initialCluster } = flags;
@@ -315,7 +321,8 @@ function bootstrapOf(found: Introduction, self: IntroducedMember, flags: MemberF
     level: found.level ?? 0,
     addresses: Object.fromEntries(urls.map(([member, url]) => [member, hostOf(url)])),
     isSecure: Object.fromEntries(urls.map(([member, url]) => [member, isSecure(url)])),
-    // The member may have had another address before it lost its data.
+    // Record the URLs that the cluster lists for this member, which may have had another address before it lost its
+    // data.
     ...(hasStarted && { published: { name, peerURLs, generation: 0, isInherited: true } }),
   };
 }

@@ -23,8 +23,9 @@ export async function catchUp(member: Member, clock: Clock): Promise<void> {
 }
 
 /**
- * Resolves when a starting member should accept clients: it has applied its log, has stopped, finds no leader, or lacks
- * the disk space to catch up. Clients accepted earlier would wait for reads that other members could serve at once.
+ * Resolves when a starting member should begin to accept clients: when it has applied its log, has stopped, finds no
+ * leader, or lacks the disk space to catch up. If it accepted clients earlier, their reads would block, although other
+ * members could serve them at once.
  */
 export function waitUntilReady(member: Member, clock: Clock): Promise<void> {
   const { replica } = member;

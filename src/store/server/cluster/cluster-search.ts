@@ -13,7 +13,7 @@ import type { JoinBlocker } from './remedies.ts';
 /** How long to look for the cluster before giving up, in milliseconds. */
 const searchTimeoutMs = 60_000;
 
-/** The time limit of the search if a member cannot be reached by its host name. */
+/** How long to look for the cluster if an unreachable peer's URL has a host name, which may not resolve yet. */
 const hostNameTimeoutMs = 30 * 60_000;
 
 export class ClusterSearch {

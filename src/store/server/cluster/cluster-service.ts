@@ -27,7 +27,8 @@ import { checkAddition, checkRemoval, type Voter } from './reconfiguration.ts';
 const pollMs = 20;
 
 /**
- * All members, including those that were added and have not started, and removed ones that the quorum may still need.
+ * Returns all members. This includes new members that have not started yet, and removed members that may still be
+ * needed for a quorum.
  */
 export function membersOf(member: Member): MemberMessage[] {
   const { committedMembership: committed } = member.replica.status();
@@ -166,8 +167,8 @@ export function clusterService(
     return found;
   };
   /**
-   * Replies when the wanted membership is committed. Until then, the change is pending, and leaving members are still
-   * needed.
+   * Replies once a membership that satisfies `isTarget` is committed. Until then, the change is pending, and the
+   * cluster still needs any members that are being removed.
    */
   const replyWhen = (call: UnaryCall, isTarget: (membership: Membership) => boolean): void => {
     const afterMs = (ms: number): number => clock.now() + Math.min(call.timeoutMs, ms);
@@ -198,7 +199,8 @@ export function clusterService(
         change(call, { kind: 'add', node, peerURLs, isLearner }, (revision) => {
           const members = membersOf(member);
           const added = members.find(({ ID }) => ID === member.idOfMember(node));
-          // The member is a learner until it has the data. Report the requested role, because etcdctl prints it.
+          // A new member is a learner until it has caught up. Report the requested role instead, because etcdctl prints
+          // it.
           const wanted = added && { ...added, isLearner };
           call.reply(
             member.header(revision),
@@ -239,7 +241,8 @@ export function clusterService(
       const promote = (): void => {
         const node = nodeOf(ID);
         if (isIn(replica.status().membership.voters, node)) throw apiError('notLearner');
-        // A member publishes its client URLs when it starts. Raft delays the promotion until it has the data.
+        // A learner without client URLs has not started, because every member publishes them at startup. Raft itself
+        // delays the promotion until the learner has caught up.
         const { clientURLs = [] } = member.machine.roster.get(node) ?? {};
         const isConnected = node === member.node || guard.connectedMs(node) !== null;
         if (clientURLs.length === 0 || !isConnected) throw apiError('learnerNotReady');
@@ -247,7 +250,7 @@ export function clusterService(
           replyWhen(call, (membership) => isIn(membership.voters, node)),
         );
       };
-      // Read linearizably, because the member may have published its URLs just now.
+      // Read linearizably, because the learner may have published its URLs just now.
       member.query(promote, call);
     }),
   };

@@ -10,7 +10,7 @@ import { hasToken } from './cluster-name.ts';
 
 export interface Introduction {
   readonly cluster: string;
-  /** The id of the cluster; null before it has one. Earlier versions send neither this nor `node`. */
+  /** The cluster ID, or null if none is assigned yet. Earlier versions send neither this field nor `node`. */
   readonly identity?: string | null;
   /** The member that has answered. */
   readonly node?: string;
@@ -26,9 +26,9 @@ export interface Introduction {
 export interface EtcdLogEnd {
   /** etcd's ID of its cluster. */
   readonly cluster: string;
-  /** The index of the last entry with data. */
+  /** The index of the last non-empty entry in etcd's Raft log. */
   readonly lastChange: number;
-  /** The index of the last entry with data that etcd knew to be committed. */
+  /** The index of the last non-empty log entry that etcd knew to be committed. */
   readonly committedChange: number;
 }
 
@@ -44,7 +44,7 @@ export interface IntroducedMember {
 /** A peer's description of its cluster, with the URL at which the peer was queried. */
 export type PeerIntroduction = Introduction & { readonly url: string };
 
-/** How long to wait for one answer, in milliseconds. Twice `--election-timeout` is added. */
+/** The base timeout for a peer's response, in milliseconds. The actual timeout adds twice the `--election-timeout`. */
 const responseTimeoutMs = { joining: 10_000, new: 5000 } as const;
 
 /** Why the member at an address has not answered. */
@@ -95,8 +95,8 @@ export function findSelf(found: Introduction, flags: MemberFlags): IntroducedMem
 }
 
 /**
- * Picks the answer from the cluster that a member without data should join. An added member needs no token, because the
- * cluster knows its address.
+ * Selects the response from the cluster that a member without data should join. A member that was added to an existing
+ * cluster needs no matching cluster token, because that cluster already lists its address.
  */
 export function findOwnCluster(
   responses: readonly PeerIntroduction[],

@@ -92,8 +92,8 @@ export class Levels {
   }
 
   /**
-   * Starts a timer that raises the cluster's feature level when this member is leader and all members support a higher
-   * one.
+   * Starts a timer that raises the cluster's feature level whenever this member is the leader and all members support a
+   * higher level.
    */
   startUpgradeTimer(member: Member, clock: Clock): Cancel {
     const { node, replica, machine } = member;

@@ -25,7 +25,10 @@ export interface LinkMonitorOptions {
 /** How long a link may be down without a warning, which allows for staggered starts and restarts. In milliseconds. */
 export const graceMs = 10_000;
 
-/** The grace period for failures that need an operator. It allows for one reconnect after a certificate renewal. */
+/**
+ * The delay before warning about a failure that only an operator can fix. It leaves time for one reconnect after a
+ * certificate renewal.
+ */
 const shortGraceMs = 3000;
 
 /** This member's connection to another one. */
@@ -134,7 +137,8 @@ export class LinkMonitor {
     const link = node === undefined ? null : this.#linkOf(node);
     if (link?.inbound === null) {
       link.inboundRejection = { failure: { kind: 'turnedAway', ...fault }, atMs };
-      // Avoid a duplicate warning: the peer's link problem already reports this failure or its outbound counterpart.
+      // Avoid a duplicate warning. The warning for this peer's link already reports either this rejection or a
+      // persistent failure of the outbound connection.
       if (link.outboundFailure === null || isPersistent(link.outboundFailure)) return;
     }
     // Delay the warning. The peer may be starting, and an old connection attempt may fail after a newer one succeeded.
@@ -184,7 +188,10 @@ export class LinkMonitor {
     problems.set(key, linkProblem(failure, other, hasTls));
   }
 
-  /** Closes the link's previous problem if its key changes, as it does when the member is renamed. */
+  /**
+   * Sets the key under which this link's problem is reported, and clears any problem reported under the previous key.
+   * The key changes when the peer is renamed.
+   */
   #setProblemKey(link: Link, key: string | null): void {
     if (link.problemKey !== null && link.problemKey !== key)
       this.#options.problems.set(link.problemKey, null);

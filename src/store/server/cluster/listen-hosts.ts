@@ -1,6 +1,6 @@
 /**
- * Waits until the host names in the listen URLs resolve. A Kubernetes pod's name resolves late, and at first to its old
- * address.
+ * Waits until the host names in the listen URLs resolve. When a Kubernetes pod starts, its name may not resolve yet, or
+ * may still resolve to the pod's previous address.
  */
 
 import { createServer, isIP } from 'node:net';

@@ -15,8 +15,8 @@ export interface DesiredMembership {
 }
 
 /**
- * The next membership. A new member stays a learner until it responds, so that it does not count towards a quorum too
- * early. Null if nothing must change, or if fewer than a majority of the next voters respond.
+ * Returns the next Raft membership. A new member stays a learner until it responds, so that it does not count towards a
+ * quorum too early. Returns null if no change is needed, or if fewer than a majority of the proposed voters respond.
  */
 export function nextMembership(
   status: RaftStatus,
@@ -25,7 +25,8 @@ export function nextMembership(
 ): DesiredMembership | null {
   const { id, membership, peers, electionTicks } = status;
   if (membership.outgoing.length > 0) return null;
-  // For a new leader, every peer looks recently contacted. Only a match index shows that a peer has responded.
+  // A newly elected leader treats every peer as recently contacted, so only a peer's match index proves that it has
+  // responded.
   const isResponsive = (node: string): boolean =>
     node === id ||
     peers.some(

@@ -8,9 +8,10 @@ import { type Bootstrap, configuredAddresses } from './bootstrap.ts';
 import type { PeerIntroduction } from './introduction.ts';
 
 /**
- * Checks whether a majority has migrated from etcd with a different log than this member, which has no cluster yet.
+ * Checks whether a majority of the members migrated from an etcd log that differs from this member's. Applies only
+ * while this member has no cluster yet.
  *
- * @returns the bootstrap with which it joins the cluster of the others, or null if it must keep its state
+ * @returns the bootstrap for joining the majority's cluster, or null if this member must keep its state
  */
 export function bootstrapIfOutvoted(
   local: Bootstrap,

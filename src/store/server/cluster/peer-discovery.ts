@@ -97,16 +97,17 @@ export class PeerDiscovery {
   }
 
   /**
-   * Builds a value for `#confirmedAddresses`. It includes the member's rejoin count, so that a rejoin invalidates older
-   * responses.
+   * Combines a member's stored address with its rejoin count, for use in `#confirmedAddresses`. When the member
+   * rejoins, the result changes, so the address no longer counts as confirmed.
    */
   #keyOf(node: string, stored: string): string {
     return `${stored} ${bindingOf(this.#options.guard.cluster, node)?.generation}`;
   }
 
   /**
-   * Whether to try an advertised address. While there is a leader, a process running on a copied directory must not
-   * displace a member that is briefly down.
+   * Whether to dial the address that a peer advertises. While there is a leader, a stored address that has worked
+   * before is kept. Otherwise a process started from a copy of a member's directory could displace that member while it
+   * is briefly down.
    */
   #mayTryAdvertised(node: string, stored: string): boolean {
     return (
@@ -157,7 +158,8 @@ export class PeerDiscovery {
     const found = findOwnCluster(responses, flags);
     const self = found && findSelf(found, flags);
     if (!found?.identity || !self || !canDiscardData()) return;
-    // If this member already has a cluster, it bootstrapped a single-member one before its peers reached it.
+    // If this member already has a cluster at this point, it is a single-member cluster that the member bootstrapped by
+    // mistake, before its real peers had contacted it.
     if (guard.cluster === null ? found.isNewest : self.hasStarted) rebootstrap(found.url);
   }
 }

@@ -50,7 +50,10 @@ export interface PeersOptions {
   readonly leave: () => void;
   /** Stops this member because it must not participate in the cluster. */
   readonly fail: (error: Error) => void;
-  /** Stops this member, deletes its data and bootstraps again: from `next` if given, otherwise also querying `url`. */
+  /**
+   * Stops this member, deletes its data and bootstraps again. Uses `next` as the new bootstrap if it is given.
+   * Otherwise searches for the cluster, and queries `url` in addition to the configured addresses.
+   */
   readonly rebootstrap: (url: string | null, next?: Bootstrap) => void;
 }
 
@@ -58,8 +61,9 @@ export interface PeersOptions {
 const pollMs = 250;
 
 /**
- * How long a member without a leader waits for one before it responds from local state, in milliseconds. This must be
- * shorter than a new member's timeout: see `responseTimeoutMs` in introduction.ts.
+ * How long a member without a leader waits for an election before it answers an introduction request from its local
+ * state, in milliseconds. This must be shorter than the requester's timeout: see `responseTimeoutMs` in
+ * introduction.ts.
  */
 const introductionTimeoutMs = 1000;
 
@@ -76,8 +80,8 @@ export class Peers {
   #timers: Cancel[] = [];
   #isStopped = false;
   /**
-   * Whether the applied state reflects this member's current data directory. Until it does, a CORRUPT alarm refers to
-   * the directory that was replaced.
+   * Whether this member has applied the log far enough to know that a CORRUPT alarm concerns its current data
+   * directory. Before that, an alarm may concern the previous directory, which has been replaced.
    */
   #isCurrent = false;
 
@@ -167,8 +171,8 @@ export class Peers {
   }
 
   /**
-   * Returns a corruption report if a hash check found that this member's keys differ from the majority's. Returns null
-   * otherwise, and also if self-healing could not yet clear the CORRUPT alarm.
+   * Returns a corruption report if a hash check found that this member's keys differ from the majority's, and null
+   * otherwise. Also returns null as long as replacing this member's data would not clear its CORRUPT alarm.
    */
   keyDivergence(): FileDamage | null {
     const member = this.#member;
@@ -284,8 +288,8 @@ export class Peers {
       onRefused: (peer, reason) => {
         this.#links.recordOutboundRejected(peer, { kind: 'refused', reason });
         if (!this.#addressBook.isRemoval(reason)) return;
-        // A member that started with an empty directory only guessed its node ID, so the removal may refer to a
-        // predecessor.
+        // A member that started with an empty directory has only guessed its node ID, so the removed member may be an
+        // earlier one that had the same ID.
         if (this.#canDiscardData()) this.#options.rebootstrap(null);
         else if (this.#member !== null) this.#addressBook.recordRemoval();
       },
@@ -298,7 +302,7 @@ export class Peers {
       const respond = (isNewest: boolean): void =>
         resolve(JSON.stringify(this.#addressBook.introduction(isNewest)));
       const member = this.#member;
-      // A member without a cluster has no quorum to ask.
+      // A member that has no cluster yet cannot do a linearizable read, so it responds from its local state.
       if (member === null || this.#admissionStatus === 'founding') return respond(false);
       const timeoutMs =
         member.replica.leader === null ? introductionTimeoutMs : quorumWaitMs(member);

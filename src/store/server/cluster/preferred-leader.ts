@@ -39,13 +39,17 @@ const stableForMs = { min: 2000, max: 300_000 } as const;
 const backoffResetMs = 600_000;
 
 /**
- * The delay before an unknown `--preferred-leader` is logged, in milliseconds. New members publish their names late.
+ * How long to wait before logging that no member has the name given in `--preferred-leader`, in milliseconds. A new
+ * member's name is unknown until that member has published it.
  */
 const unknownNameDelayMs = 5000;
 
 export class PreferredLeader {
   readonly #options: PreferredLeaderOptions;
-  /** `moved`: an operator has chosen another leader. `withdrawn`: the member is drained, or is stopping. */
+  /**
+   * Whether this member seeks leadership. It stops doing so after an operator has chosen another leader (`moved`), or
+   * when it is drained or stopping (`withdrawn`).
+   */
   #intent: 'lead' | 'moved' | 'withdrawn' = 'lead';
   #requiredStableMs: number = stableForMs.min;
   #stableMs = 0;
@@ -107,8 +111,8 @@ export class PreferredLeader {
   #poll(): void {
     const { member, requestLeadership, isReady } = this.#options;
     const { role, leader, membership, ...indices } = member.replica.status();
-    // Under load a follower always lags, so it counts as caught up if it has the entries that it knew of at the last
-    // poll.
+    // Under load a follower always lags slightly. It therefore counts as caught up if it has reached the log positions
+    // that were current at the previous poll.
     const { durableIndex, appliedIndex, lastIndex, leaderCommit } = indices;
     const keepsUp =
       durableIndex >= this.#lastSeenIndexes.last && appliedIndex >= this.#lastSeenIndexes.commit;
@@ -127,7 +131,7 @@ export class PreferredLeader {
   }
 
   #pollAsLeader(): void {
-    // The member was drained after it requested leadership, so it transfers leadership away again.
+    // If this member was drained after it had requested leadership, give the leadership away again.
     if (this.#intent === 'withdrawn' && this.#hasRequested)
       void this.#options.member.replica.transferLeadership();
     if (this.#intent === 'moved') this.#intent = 'lead';
@@ -150,7 +154,7 @@ export class PreferredLeader {
     const { member, flags } = this.#options;
     const { roster } = member.machine;
     const nodes = roster.nodesWith(member.replica.status().membership);
-    // The node id of an initial member is its name. It has no record until it has started.
+    // An initial member is not in the roster until it has started. Its node ID equals its name, so use that.
     const members = nodes.map((node) => roster.get(node) ?? { name: node, isLearner: false });
     const found = members.find(({ name }) => name === flags.preferredLeader);
     const what = 'the preferred leader cannot lead';

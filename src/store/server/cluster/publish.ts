@@ -66,8 +66,9 @@ export interface KeepPublishedOptions
 const pollMs = 250;
 
 /**
- * Updates this member's entry in the member list after it has rejoined with a new data directory, or its advertised
- * address has changed since its last start. A restart with unchanged flags does not undo `etcdctl member update`.
+ * Updates this member's entry in the member list if the member has rejoined with a new data directory, or if its
+ * advertised address has changed since its last start. A restart with unchanged flags does not undo `etcdctl member
+ * update`.
  */
 export function keepPublished(options: KeepPublishedOptions): Cancel {
   const { member, flags, clock, log, guard, addressBook } = options;
@@ -81,11 +82,13 @@ export function keepPublished(options: KeepPublishedOptions): Cancel {
     const listed = machine.roster.get(node)?.peerURLs;
     const mayPublish = member.hasCaughtUp && member.supports(commandKinds.renewal);
     if (isBusy || !mayPublish || listed === undefined || isSame(published, current)) return;
-    // A member list written by an older version may not record whether an address uses TLS.
+    // If nothing was published yet, treat a listed URL with the same host and port as one to update, because a member
+    // list written by an older version may not record whether an address uses TLS.
     const isChanged = published
       ? !isSame(published.peerURLs, peerURLs)
       : isSame(listed.map(hostOf), peerURLs.map(hostOf));
-    // An auto-detected address can change by itself, so it must not override one set with `etcdctl member update`.
+    // An auto-detected address can change without any operator action, so it must not override an address that was set
+    // with `etcdctl member update`.
     const isOverridden = flags.isPeerUrlDetected && !isSame(listed, published?.peerURLs);
     const isMoved = isChanged && !isOverridden && !isSame(listed, peerURLs);
     const isReplaced = generation > (published?.generation ?? 0);

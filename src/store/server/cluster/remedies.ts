@@ -29,7 +29,7 @@ export const noResponse: JoinBlocker = {
 export const noMajority: JoinBlocker = {
   code: 'NO_MAJORITY',
   cause: 'the members have no leader',
-  remedy: 'start this member when a majority of them is running',
+  remedy: 'start this member when a majority of the members is running',
 };
 
 export const notAdded = (flags: MemberFlags): JoinBlocker => ({

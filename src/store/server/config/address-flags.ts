@@ -25,7 +25,7 @@ export interface AddressFlags {
   readonly isPeerUrlDetected: boolean;
   /** The peer addresses of all members, by name. */
   readonly initialCluster: ReadonlyMap<string, readonly string[]>;
-  /** This member's key in `initialCluster`: its name, unless DNS has named the members. */
+  /** This member's key in `initialCluster`. It is the member's name, or its host and port if DNS discovery is used. */
   readonly bootstrapName: string;
   /** If set, `initialCluster` has only this member until the others are discovered. */
   readonly discovery: Discovery | null;
@@ -131,7 +131,8 @@ export function parseInitialCluster(
 ): Map<string, string[]> {
   const found = new Map<string, string[]>();
   for (const part of parts) {
-    // `member add` prints earlier members without a name if they have never started.
+    // Skip entries without a name. `member add` prints those for members that were added earlier but have never
+    // started.
     if (isJoining && part.startsWith('=')) continue;
     const [, name, url] = /^([^=]+?)\s*=\s*(.+)$/.exec(part) ?? [];
     if (name === undefined || url === undefined) {

@@ -60,7 +60,10 @@ const isSection = (path: string): boolean =>
 const listFlagPattern =
   /-(?:urls|suites|outputs?|cn|hostname|endpoints|whitelist|gates|cluster)$|^cors$/;
 
-/** In a file, etcd reads a bare duration as nanoseconds, except for the heartbeat interval and election timeout. */
+/**
+ * Matches the flags for which etcd reads a number without a unit in a configuration file as nanoseconds. These are all
+ * duration flags except the heartbeat interval and the election timeout.
+ */
 const durationFlagPattern = /^(?!heartbeat|election).*-(?:time|interval|duration|timeout)$/;
 
 /** The flags for data location and access control. Misspelling one is an error, not just a warning. */

@@ -21,12 +21,12 @@ export interface ServiceDiscovery {
   /** Whether an endpoint without a scheme has TLS. */
   readonly isSecure: boolean;
   readonly verifiesCertificates: boolean;
-  /** The files' paths; empty for none. */
+  /** The paths of the TLS files for the discovery service. A path is empty if it is not configured. */
   readonly files: { readonly ca: string; readonly cert: string; readonly key: string };
   readonly auth: { readonly name: string; readonly password: string } | null;
 }
 
-/** The flags cannot bootstrap a cluster. This is only an error for a member without data. */
+/** The result when the flags provide no way to bootstrap a cluster. This is an error only for a member without data. */
 interface NoDiscovery {
   readonly kind: 'impossible';
   readonly reason: Text;

@@ -56,7 +56,8 @@ export class FlagReader {
   }
 
   /**
-   * Records a variable or key that is not a flag. etcd ignores these, so existing deployments have them.
+   * Records an environment variable or configuration key that matches no flag. etcd ignores such settings, so existing
+   * deployments may contain them.
    *
    * @param critical matches the flags for which a misspelling is an error
    */
@@ -77,8 +78,9 @@ export class FlagReader {
   }
 
   /**
-   * Removes the spaces, line ends and quotes that a shell or systemd would have removed, and that `docker --env-file`
-   * and Compose pass on. A path that exists stays as it is, because data may be there.
+   * Removes stray spaces, line endings and quotes from a value. A shell or systemd would strip them, but `docker
+   * --env-file` and Compose do not. A value that names an existing path is left unchanged, because that path may
+   * already hold data.
    */
   cleanValue(name: string, rawValue: string, source: string): string {
     // A password may begin and end with anything.

@@ -44,7 +44,10 @@ function levelOf(rawFlags: RawFlags): LogLevel {
   return found ?? rawFlags.choice('log-level', logLevels);
 }
 
-/** The names of outputs that are not files. A socket, such as the journal's, cannot be opened by its name in /dev. */
+/**
+ * Maps the names of log outputs that are not files to their streams. /dev/stdout and /dev/stderr are included, because
+ * opening those paths fails if the stream is a socket, as it is under journald.
+ */
 const streams: ReadonlyMap<string, string> = new Map([
   ['default', 'stderr'],
   ['stderr', 'stderr'],
@@ -120,7 +123,7 @@ function settingsOf(json: string): ReadonlyMap<string, unknown> {
       return new Map(Object.entries(value ?? {}).map(([key, it]) => [key.toLowerCase(), it]));
     }
   } catch {
-    // The error below has a better message.
+    // Ignore the parse error, because the `FlagError` thrown below has a clearer message.
   }
   throw new FlagError(
     phrase`${setting('log-rotation-config-json')} must be JSON such as {"maxsize": 100}, got ${json}`,

@@ -15,7 +15,8 @@ const minMemoryBytes = 128 * mebibyte;
 /** @param requestedBytes the value of `--memory-bytes` */
 function budgetBytes(requestedBytes: number | undefined): number {
   const limit = memoryLimit();
-  // V8 sizes its heap by this formula, but does not see the limit of a parent cgroup.
+  // V8 derives its heap size from the process's own memory limit, and ignores the limit of a parent cgroup. If the
+  // parent's limit is lower, apply V8's formula to that limit.
   const defaultBytes = limit < ownMemoryLimit() ? Math.max(256 * mebibyte, limit / 2) : limit;
   return Math.min(requestedBytes ?? defaultBytes, limit, getHeapStatistics().heap_size_limit);
 }

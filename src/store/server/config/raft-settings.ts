@@ -12,7 +12,8 @@ export interface ElectionTimes {
 
 /**
  * As in etcd, the leader expects a response to every heartbeat, and steps down after one election timeout without a
- * quorum. A timeout below the default maximum still adapts upwards on a slow network.
+ * quorum. The configured election timeout is a minimum: on a slow network, the timeout can still grow to at least the
+ * default maximum.
  */
 function electionSettings({ heartbeatMs, electionMs }: ElectionTimes): Partial<Settings> {
   const ticks = (ms: number): number => Math.ceil(ms / defaultTickMs);

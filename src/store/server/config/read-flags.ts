@@ -11,7 +11,8 @@ export type Environment = { readonly [name: string]: string | undefined };
 type RawSetting = readonly [name: string, value: string, source: string];
 
 /**
- * A flag overrides its environment variable. As in etcd, a file replaces both, but the store's own flags still apply.
+ * A command-line flag overrides its environment variable. As in etcd, a configuration file replaces both flags and
+ * variables, except that the flags that etcd does not have still apply.
  *
  * @throws FlagError naming the flag, variable or line that is wrong
  */
@@ -36,12 +37,15 @@ export function readFlags(args: readonly string[], env: Environment): RawFlags {
   return new RawFlags(reader.settings, reader.notices);
 }
 
-/** Kubernetes sets such variables for each service, and one of them may be called etcd. */
+/**
+ * Matches the environment variables that Kubernetes sets for each service. For a service named `etcd`, they start with
+ * `ETCD_`, but are not settings.
+ */
 const serviceVariable = /_SERVICE_(?:HOST|PORT)|_PORT_\d+_|_PORT=\w+:/;
 
 function* variablesIn(env: Environment, reader: FlagReader): Generator<RawSetting> {
   for (const [key, rawValue = ''] of Object.entries(env)) {
-    // The first line of a file of variables may begin with a byte order mark.
+    // Trim the name, because the first line of an environment file may begin with a byte order mark.
     const variable = key.trim();
     if (!variable.startsWith('ETCD_') || serviceVariable.test(`${variable}=${rawValue}`)) continue;
     const name = stableName(variable.slice(5).toLowerCase().replaceAll('_', '-'));
@@ -54,12 +58,13 @@ function* variablesIn(env: Environment, reader: FlagReader): Generator<RawSettin
 function* flagsIn(args: readonly string[], reader: FlagReader): Generator<RawSetting> {
   for (let at = 0; at < args.length; at++) {
     const arg = args[at] ?? '';
-    // Go ends flags at `--`, and a script with Windows line ends leaves a carriage return.
+    // Ignore a last argument that is `--`, which ends the flags in Go, or a lone carriage return, which comes from a
+    // script with Windows line endings.
     if (at + 1 === args.length && /^(?:--|\r)$/.test(arg)) return;
     const [, rawName, rawValue] = /^--?([^-=][^=]*?)\r?(?:=(.*))?$/s.exec(arg) ?? [];
     if (at === 0 && (arg === 'gateway' || arg === 'grpc-proxy')) {
       throw new FlagError(
-        `the store has no ${arg} command: use the etcd command of that name, which works with the store`,
+        `the store has no ${arg} command: use "etcd ${arg}", which also works with this store`,
       );
     }
     if (rawName === undefined) throw new FlagError(`unexpected argument "${arg}": expected a flag`);

@@ -21,10 +21,13 @@ import type { RawFlags } from './raw-flags.ts';
 import { isPeerUrl, isSecure, socketAddressOf } from './urls.ts';
 
 export interface TlsFlags {
-  /** Null: no address for clients or metrics has TLS. */
+  /** The certificate files for client and metrics addresses. Null if none of those addresses uses TLS. */
   readonly clientTls: CertificateFiles | null;
   readonly peerTls: CertificateFiles | null;
-  /** Certificate checks that one flag requests but another setting disables, as in etcd. Keyed by problem key. */
+  /**
+   * Warnings about certificate checks that a flag requests, but that another setting disables, as it does in etcd. The
+   * map's keys identify the warnings.
+   */
   readonly disabledChecks: ReadonlyMap<string, Problem>;
 }
 
@@ -110,7 +113,8 @@ function peerTlsOf(
     clientPair,
     trustsSystem: ca === null,
     requiresClientCert: ca !== null || rawFlags.isOn('peer-client-cert-auth'),
-    // Check the host name when public CAs are trusted: anyone can get their certificates, but only for their own host.
+    // Without a CA file, the public CAs are trusted. The host name must then be checked, because anyone can get a
+    // certificate from a public CA, but only for a host that they control.
     rules: { ...rules, checksServerHost: isStrict || ca === null, checksClientAddress: isStrict },
   };
 }

@@ -10,8 +10,8 @@ export const apiVersion = '3.6.17';
 export const clusterVersion = (level: number): string => `3.6.${level}`;
 
 /**
- * The highest feature level that this version supports: see cluster/levels.ts. Raise it once in each release that adds
- * a kind of command or snapshot entry, and add the previous level to `firstVersionWith`.
+ * The highest feature level that this version supports: see cluster/levels.ts. Increment it once in each release that
+ * adds a new kind of command or snapshot entry, and add the previous level to `firstVersionWith`.
  */
 export const maxSupportedLevel = 5;
 

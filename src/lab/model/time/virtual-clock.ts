@@ -22,7 +22,7 @@ interface Deferred {
 export class VirtualClock implements Clock {
   #nowMs = 0;
   #order = 0;
-  /** A binary heap: no timer is due before its parent, at `(i - 1) >> 1`. */
+  /** A binary min-heap, ordered by due time. The parent of index `i` is at `(i - 1) >> 1`. */
   readonly #timers: Timer[] = [];
   #firstDeferred: Deferred | null = null;
   #lastDeferred: Deferred | null = null;

@@ -1,4 +1,6 @@
-/** Converts clients' operations to trace events: numbered, with the client and its node. */
+/**
+ * Converts clients' operations to trace events. Each operation gets an ID, and names its client and that client's node.
+ */
 
 import type { Happening } from '../../../observe/trace/format.ts';
 import type { Recorder } from './load.ts';
@@ -62,7 +64,7 @@ function describeOperation(request: unknown): TracedOperation {
   return { f: operation.kind, key: null, value: isQuery ? operation.query : operation.command };
 }
 
-/** The result of an operation, or its request if it has no result. */
+/** Returns an operation's result or, if there is no result, the value that the request carried. */
 export function outcomeOf(request: unknown, completion: object): unknown {
   if ('value' in completion) return completion.value;
   if ('outcome' in completion) {

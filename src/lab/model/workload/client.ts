@@ -19,7 +19,7 @@ export class Client<B extends AnyBody = Body> {
     this.#clock = clock;
     this.name = name;
     network.add(name, 'client', ({ message: { body } }) => {
-      // A reply to an abandoned request does not count.
+      // Ignore replies to abandoned requests.
       if (body.in_reply_to !== this.#waitingFor?.msgId) return;
       this.#waitingFor?.resolve(body);
     });
@@ -38,7 +38,7 @@ export class Client<B extends AnyBody = Body> {
       };
       const cancel = this.#clock.after(timeoutMs, () => end(null));
       this.#waitingFor = { msgId, resolve: end };
-      // The spread comes last, because an object literal that starts with one is much slower when object shapes vary.
+      // Put the spread last. An object literal that starts with a spread is much slower when object shapes vary.
       const request = { msg_id: msgId, ...body };
       this.#network.send({ src: this.name, dest, body: request });
     });

@@ -99,7 +99,10 @@ export class Load<Operation, Completion extends CompletionBase, B extends AnyBod
     if (options.rate > 0) this.#schedule(0);
   }
 
-  /** Creates the client for a process. Names are offset by the node count, because the `init` clients come first. */
+  /**
+   * Creates the client for a process. Client numbers start at the node count, because the lower numbers belong to the
+   * clients that send `init`.
+   */
   #openClient(process: number): Client<B> {
     const { network, clock, nodes } = this.#options;
     return new Client(network, clock, `c${nodes.length + process}`);

@@ -1,4 +1,4 @@
-/** Finds errors that reveal the value of a register. */
+/** Recognizes the errors that reveal something about a register's value. */
 
 /** What a failed read or compare-and-set reveals about the register: its value was different, or it did not exist. */
 export type Observation = 'precondition-failed' | 'key-does-not-exist';

@@ -67,7 +67,7 @@ function sequential(random: Random): Service {
   /** An undo log of recent writes (each key and its previous value), from which older states are reconstructed. */
   const changes: { readonly key: string; readonly before: StoredValue }[] = [];
   let lastState = 0;
-  /** The latest state that each client has seen. */
+  /** For each client, the number of the newest store state that it has seen. */
   const seen = new Map<string, number>();
   const valueBefore = (key: string, changeCount: number): StoredValue => {
     const first = changes.slice(changes.length - changeCount).find((change) => change.key === key);

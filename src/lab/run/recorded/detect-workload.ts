@@ -46,7 +46,10 @@ function detectName(history: string): string {
   return seen.has('add') ? 'g-counter' : linKv.name;
 }
 
-/** Detects a transactional workload from its steps, since `f` is unreliable. Returns `txn` if they are ambiguous. */
+/**
+ * Detects a transactional workload from a transaction's steps, because the operation type (`f`) is unreliable. Returns
+ * `txn` if the steps are ambiguous.
+ */
 function transactionIn(value: Json): string | undefined {
   if (!Array.isArray(value)) return undefined;
   for (const step of value) {

@@ -23,7 +23,7 @@ export interface RecordedHistory {
   readonly events: readonly HistoryEvent[];
   /** The line of the file where each event begins. */
   readonly lines: readonly number[];
-  /** The clients, and the other processes that have events. */
+  /** The processes that appear in the history, both clients and others. */
   readonly clients: Clients;
   /** The number of nemesis events that were not understood. The verdict does not depend on them. */
   readonly unrecognizedCount: number;
@@ -123,7 +123,7 @@ class ClientEventReader {
 
   #isFirst = true;
 
-  /** Whether events have a `key` field, even a null one, as those of the harness do. */
+  /** Whether the events have a `key` field, even if it is null. The test harness always writes this field. */
   hasKeys = false;
 
   /**

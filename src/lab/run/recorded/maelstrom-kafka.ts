@@ -1,8 +1,8 @@
 /**
- * Converts histories of Maelstrom's kafka workload to the harness's format. In Maelstrom, an
- * operation is a list of one step, `[[:send "k" 5]]`, and its result is `[[:send "k" [0 5]]]` or
- * `[[:poll {"k" [[0 5]]}]]`. A poll has no offsets, because its client continues from its
- * position. `assign` reads the committed offsets of keys, and new keys start at 0.
+ * Converts histories of Maelstrom's kafka workload to the harness's format. In Maelstrom, an operation is a list of one
+ * step, `[[:send "k" 5]]`, and its result is `[[:send "k" [0 5]]]` or `[[:poll {"k" [[0 5]]}]]`. A poll has no offsets,
+ * because each client continues from the offsets that it has reached. `assign` reads the committed offsets of keys, and
+ * new keys start at 0.
  */
 
 import { isJsonObject, type Json } from '../../../machine/json.ts';
@@ -14,7 +14,7 @@ export const assign = 'assign';
 /** Maelstrom operation types that the checker ignores. */
 export const ignoredFunctions: readonly unknown[] = ['crash', 'debug-topic-partitions'];
 
-/** A client's next offset for each key, and whether it belongs to the final polling phase. */
+/** A client's next offset for each key, and whether the client is one of those that poll in the final phase. */
 interface Client {
   positions: Map<string, number>;
   readonly isFinal: boolean;

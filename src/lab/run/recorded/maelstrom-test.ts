@@ -1,4 +1,4 @@
-/** Reads the options and the time of a Maelstrom run from the beginning of `jepsen.log`. */
+/** Reads the options and the start time of a Maelstrom run from the beginning of `jepsen.log`. */
 
 import type { RunFiles } from './files.ts';
 

@@ -78,8 +78,9 @@ async function untilBootstrapping(context: FaultContext, name: string): Promise<
 }
 
 /**
- * Deletes an initial member's data directory at a random point during bootstrap. The peers that it has contacted keep
- * running. Otherwise it could bootstrap a second cluster with the remaining members, and no member could detect that.
+ * Deletes an initial member's data directory at a random point during bootstrap. The peers that the member has already
+ * contacted keep running. If they were stopped, the wiped member could bootstrap a second cluster with the members that
+ * it had not contacted, and no member could detect that.
  */
 async function wipeInitialMember(context: FaultContext, name: string): Promise<void> {
   const { members, clock } = context;

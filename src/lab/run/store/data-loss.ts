@@ -83,7 +83,7 @@ export class DataLoss {
 }
 
 /**
- * Removes a member's data, and resolves when the member votes again.
+ * Removes a member's data, and resolves when the member is a voter again.
  *
  * @param copy the replacement directory; all other members must be able to detect that it is stale
  */

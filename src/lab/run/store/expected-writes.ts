@@ -22,7 +22,7 @@ export interface Cluster {
 export class ExpectedWrites {
   readonly #cluster: Cluster;
   readonly #owner: keyof typeof keyPrefixes;
-  /** The revision with which each key was acknowledged. */
+  /** For each key whose write was acknowledged, the revision that the response reported. */
   readonly #acknowledged = new Map<string, number>();
   /** The keys that were refused with NOSPACE. */
   readonly #refused = new Set<string>();
@@ -35,7 +35,7 @@ export class ExpectedWrites {
     this.#owner = owner;
   }
 
-  /** Repeatedly writes through each member, and records its cluster ID. */
+  /** Repeatedly sends a write to each member, and records the cluster ID that the member reports. */
   async run(limit: Pick<TimeLimit, 'leftMs' | 'sleep'>): Promise<void> {
     const { names, endpoints } = this.#cluster;
     const writeThrough = async (endpoint: string, at: number): Promise<void> => {
@@ -90,7 +90,7 @@ export class ExpectedWrites {
 const ownPrefixes: readonly string[] = [keyPrefixes.own, loadPrefix];
 
 /**
- * Checks that a member has every acknowledged write, no rejected write, and no key from the other cluster.
+ * Checks that a member has every acknowledged write, no rejected write, and no key from another cluster.
  *
  * @param keys all of the member's keys, with their mod revisions
  * @param foreign the key prefixes that were written only to the other cluster
@@ -113,7 +113,7 @@ export function checkKeys(
       : [`${name} ${what}: ${first}${more.length > 0 ? `, and ${more.length} more` : ''}`];
   return [
     ...describe('has lost an acknowledged write', lost),
-    ...describe('has a write that was refused with NOSPACE', appliedDespiteRejection),
+    ...describe('has applied a write that was refused with NOSPACE', appliedDespiteRejection),
     ...describe('has a key of the other cluster', mixed),
   ];
 }

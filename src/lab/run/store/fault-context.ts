@@ -55,8 +55,8 @@ export class FaultContext {
   /** The members that have currently lost their data. */
   readonly membersWithoutData: Set<string> = new Set();
   /**
-   * The members that the foreign cluster dials, or that start with --rejoin. No member may do both, because with an
-   * empty directory it cannot know which cluster to rejoin.
+   * The members that the foreign cluster dials, or that start with --rejoin. Both must never apply to the same member,
+   * because with an empty directory it could not tell which cluster to rejoin.
    */
   readonly ambiguousMembers: Set<string> = new Set();
   readonly injected: InjectedFault[] = [];

@@ -45,7 +45,7 @@ export const raftwrightOnlyFaults: readonly StoreFault[] = [
   ...identityFaults,
 ];
 
-/** The faults that need a quorum without their target, and therefore at least three members. */
+/** The faults that need at least three members, because the unaffected members must still form a quorum. */
 export const minorityFaults: readonly StoreFault[] = [
   'corrupt',
   'member',

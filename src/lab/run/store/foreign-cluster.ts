@@ -18,7 +18,7 @@ export class ForeignCluster {
   }
 
   /**
-   * Starts the second cluster and writes a key to it. Without any data, its members would be indistinguishable from
+   * Starts the foreign cluster and writes a key to it. Without any data, its members would be indistinguishable from
    * those under test.
    */
   async bootstrap(): Promise<{
@@ -39,7 +39,7 @@ export class ForeignCluster {
     return this.#cluster;
   }
 
-  /** Routes one of our peer addresses to a foreign member, and one foreign peer address to one of our members. */
+  /** Routes one peer address of the cluster under test to a member of the foreign cluster, and vice versa. */
   async crossConnect({ pause, isOver }: FaultTiming): Promise<void> {
     const context = this.#context;
     const { members: ownMembers } = context;

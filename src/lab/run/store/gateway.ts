@@ -3,7 +3,7 @@
 import { afterPrefix } from '../../../store/api/prefix.ts';
 
 const defaultTimeoutMs = 8000;
-/** The timeout for requests that are retried soon. */
+/** A shorter timeout, for requests that the caller retries. */
 const shortTimeoutMs = 2000;
 
 async function post(
@@ -25,7 +25,7 @@ async function post(
 /**
  * Adds or removes a member. Idempotent.
  *
- * @throws Error on removal while the last added member is still a learner, because too few voters might remain
+ * @throws Error if asked to remove a member while a new member is still a learner: too few voters might remain
  */
 export async function changeMember(
   endpoint: string,

@@ -239,10 +239,10 @@ export class LeaseTimes {
   }
 }
 
-/** The maximum increase in a lease's measured age between two polls, so that outages barely count towards it. */
+/** Each poll adds at most this much to a lease's measured age, so that an outage adds very little. */
 const maxGapMs = 1000;
 
-/** The maximum age of a lease since its last renewal, in milliseconds. */
+/** How long a lease may still exist after its last renewal, in milliseconds. */
 const maxAgeMs = (ttlSeconds: number): number => 1500 * ttlSeconds + 8000;
 
 /**

@@ -225,8 +225,8 @@ export class Load {
     const requests = Array.from({ length: 1 + this.#randomBelow(4) }, (_, at) =>
       watchCreateRequest.create({
         ...this.#watchedKeys(),
-        // The first two watches have explicit IDs. The store assigns the others (ID 0), and must skip the IDs already
-        // in use.
+        // The first two watches have explicit IDs. The others send ID 0, which asks the store to assign an ID that is
+        // not yet in use.
         watchId: at < 2 ? at + 1 : 0,
         startRevision,
         prevKv: this.#randomBelow(2) === 0,

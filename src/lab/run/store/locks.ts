@@ -1,4 +1,6 @@
-/** Tests clients that contend for one lock. Some never unlock, and some wait until their lease expires. */
+/**
+ * Tests clients that contend for one lock. Some clients never unlock, and the leases of others expire while they wait.
+ */
 
 import { createRandom, nextInteger, type Random } from '../../../raft/index.ts';
 import type { Clock } from '../../../replica/index.ts';
@@ -14,7 +16,7 @@ export interface LockInterval {
   /** The time at which the client received the lock response. `revision` is that response's revision. */
   readonly fromMs: number;
   readonly revision: number;
-  /** The end of exclusive ownership: the earlier of the unlock and the earliest expiry of the lease. */
+  /** When exclusive ownership ended: at the unlock, or at the lease's earliest possible expiry if that came first. */
   readonly untilMs: number;
 }
 
@@ -92,7 +94,7 @@ export function checkLocks(
     const { key, revision, fromMs, untilMs } = hold;
     if ((firstSince.get(key) ?? Number.POSITIVE_INFINITY) > revision) {
       violations.push(
-        `${key} acquired the lock by revision ${revision}, but was not first in the queue`,
+        `${key} held the lock at revision ${revision}, but was not first in the queue`,
       );
     }
     const overlapMs = Math.min(last?.untilMs ?? 0, untilMs) - fromMs;

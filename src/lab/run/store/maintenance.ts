@@ -17,7 +17,7 @@ export interface MaintenanceTestOptions {
   readonly seed: number;
   /** The path for temporary backup files. */
   readonly file: string;
-  /** The latest events received by a watch. History up to any of them may be compacted. */
+  /** The latest events received by a watch. The test may compact the store at the revision of any of these events. */
   readonly seen: () => readonly StoreEvent[];
   readonly users: UserTest;
 }
@@ -55,8 +55,8 @@ export class MaintenanceTest {
   }
 
   /**
-   * Compacts exactly at the revision of a deletion. Watches from that revision must still receive the delete event,
-   * which etcd once lost.
+   * Compacts exactly at the revision of a deletion. Watches from that revision must still receive the delete event.
+   * etcd once had a bug that lost this event.
    */
   async #compact(members: readonly string[], fraction: number): Promise<void> {
     const deletions = this.#options
@@ -143,8 +143,8 @@ function newestState(backup: BackupFile) {
   const newest = new Map<string, KeyValue>();
   for (const { key, kv, isDeletion } of backup.events()) {
     if (isDeletion) newest.delete(key);
-    // Clear the lease ID, because the expected state comes from the client library's watch events, which do not include
-    // it.
+    // Clear the lease ID, because the expected state comes from the client library's watch events, which have no lease
+    // IDs.
     else newest.set(key, { ...kv, value: digestIfBallast(key, kv.value), lease: 0n });
   }
   const pairs = [...newest.values()].sort((a, b) => (a.key < b.key ? -1 : 1));

@@ -39,7 +39,10 @@ export class ManyKeys {
     this.#random = createRandom(seed + 7);
   }
 
-  /** Writes all keys before the reads start. The store builds its key counts on the first request for a large range. */
+  /**
+   * Writes all keys before the reads start. The store builds its cache of key counts when it first serves a large
+   * range.
+   */
   async fill(): Promise<void> {
     for (let at = 0; at < keyCount; at += putCount) await this.#put(at);
   }

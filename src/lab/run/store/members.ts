@@ -60,8 +60,8 @@ export class StoreMembers {
   readonly #rejected = new Set<string>();
   readonly #rejoining = new Set<string>();
   /**
-   * Whether members start with --rejoin by default. The flag is omitted for a member that a fault expects to be
-   * rejected.
+   * Whether members start with --rejoin by default. The flag is omitted if an injected fault should make the cluster
+   * reject the member.
    */
   #isSelfRepairEnabled = false;
   readonly #corrupted = new Set<string>();
@@ -242,7 +242,8 @@ export class StoreMembers {
     const mayBeRejected = [...this.#allowedRejections].some(
       (it) => it.name === name && (it.when === 'always' || isEmpty),
     );
-    // No --rejoin for a wiped member: a second cluster may connect to it, and it could not tell which one to rejoin.
+    // A replaced member with an empty directory does not get --rejoin. The foreign cluster (see foreign-cluster.ts) may
+    // connect to it, and the member could not tell which of the two clusters to rejoin.
     const isReplaced = isEmpty && this.incarnationOf(name) > 0;
     return this.#isSelfRepairEnabled && this.names.includes(name) && !mayBeRejected && !isReplaced;
   }
@@ -291,7 +292,7 @@ export class StoreMembers {
     }
   }
 
-  /** Whether a member has exited after a rejection since the last `allowRejection`. */
+  /** Whether a member has exited because the cluster rejected it, since the last call of `allowRejection`. */
   wasRejected(name: string): boolean {
     return this.#rejected.has(name);
   }
@@ -313,7 +314,10 @@ export class StoreMembers {
     return this.#incarnations.get(name) ?? 0;
   }
 
-  /** Call this before a member is replaced. Existing copies of its directory then belong to an old incarnation. */
+  /**
+   * Increments a member's incarnation. Call this before the member is replaced. Existing copies of its directory then
+   * belong to an old incarnation.
+   */
   nextIncarnation(name: string): void {
     this.#incarnations.set(name, this.incarnationOf(name) + 1);
   }
@@ -354,12 +358,12 @@ export class StoreMembers {
     rmSync(join(this.#options.directory, 'data'), { recursive: true, force: true, ...retries });
   }
 
-  /** Shifts a member's wall clock until it restarts. Only for this package's own store. */
+  /** Shifts a member's wall clock until the member restarts. Works only with raftwright's store, not with etcd. */
   setClock(name: string, aheadMs: number): void {
     this.#processes.get(name)?.send(aheadMs, () => {});
   }
 
-  /** Makes the disk of a member fail. Only for this package's own store. */
+  /** Makes the disk of a member fail. Works only with raftwright's store, not with etcd. */
   breakDisk(name: string, state: Exclude<DiskState, 'works'>): void {
     if (state !== 'full') this.allowExit(name);
     const child = this.#processes.get(name);
@@ -367,7 +371,9 @@ export class StoreMembers {
     child?.send(state, () => {});
   }
 
-  /** Limits the size of a member's disk, also after restarts. Only for this package's own store. */
+  /**
+   * Limits the size of a member's disk, including after restarts. Works only with raftwright's store, not with etcd.
+   */
   limitDisk(name: string, limit: DiskLimit): void {
     this.#limits.set(name, limit);
     this.#processes.get(name)?.send(limit, () => {});
@@ -407,7 +413,7 @@ export class StoreMembers {
     this.restart(name);
   }
 
-  /** Kills all members, and runs `wal verify` on their files. Only for this package's own store. */
+  /** Kills all members, and runs `wal verify` on their files. Works only with raftwright's store, not with etcd. */
   async verify(): Promise<void> {
     await Promise.all(this.names.map((name) => this.kill(name)));
     for (const name of this.names) {

@@ -60,7 +60,7 @@ export class PeerLinks {
     for (const { to, outbound } of this.#links) if (to === member) outbound.destroy();
   }
 
-  /** Cuts these links, and repairs all others. */
+  /** Cuts the links that `grudge` lists, and restores all other links. */
   cut(grudge: Grudge): void {
     this.#grudge = grudge;
     for (const link of this.#links) this.#applyPartition(link);

@@ -169,7 +169,10 @@ class StoreTest {
     await this.#awaitRecovery(Promise.all(watching), 'some watches stopped receiving events');
     if (!this.#stopSignal.aborted) {
       const areListed = (): Promise<boolean> => this.#maintenance.areListed(this.#members.names);
-      await this.#expectEventually(areListed, 'a member does not list all members');
+      await this.#expectEventually(
+        areListed,
+        'some member returns an incomplete or wrong member list',
+      );
       await this.#awaitRecovery(
         this.#nemesis.untilHealthy(),
         'a member does not catch up and become a voter',

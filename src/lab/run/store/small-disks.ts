@@ -63,8 +63,8 @@ export class SmallDisks {
     this.#limit(isTaken);
     await pause();
     const freeing = this.#free(compact);
-    // With other faults enabled, a lagging member may need space to catch up before keys can be deleted. Wait only a
-    // limited time before returning the other program's space.
+    // With other faults enabled, a lagging member may need space to catch up before keys can be deleted. So wait only a
+    // limited time before freeing the space that the simulated other program has taken.
     await (context.isOnly('space') ? freeing : Promise.race([freeing, pause()]));
     this.#limit(false);
     await freeing;

@@ -32,7 +32,8 @@ export class UserTest {
     this.#users.delete(name);
     const exists = await changeUser(endpoint, what, name).then(
       () => what === 'add',
-      // "Not found" means that the store has lost the user. Keep expecting it, so that the final check fails.
+      // "Not found" means that the store has lost the user. Keep expecting the user to exist, so that the final check
+      // fails.
       (error: Error) => (/not found/.test(error.message) ? true : null),
     );
     if (exists !== null) this.#users.set(name, exists);

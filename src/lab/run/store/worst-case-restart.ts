@@ -10,7 +10,8 @@ import type { FaultContext } from './fault-context.ts';
 const maxWrites = 4;
 
 /**
- * Restarts a member with only lagging peers running. The caller must hold all member locks, to keep other faults away.
+ * Restarts a member while the only other running members are those that lack the latest write. The caller must hold all
+ * member locks, to keep other faults away.
  */
 export class WorstCaseRestart {
   readonly #context: FaultContext;

@@ -136,8 +136,8 @@ class DiagramBuilder {
   #addFault(atUs: number, event: Extract<TraceEvent, { readonly kind: 'fault' }>): void {
     this.#mark(atUs, 1);
     this.#faults.record(atUs, event);
-    // A killed process cannot trace its crash, and not every program traces its restart, so both are derived from the
-    // fault. Simulated nodes trace both themselves.
+    // A killed process cannot trace its crash, and not every program traces its restart, so derive both events from the
+    // kill fault. Simulated nodes need no such help, because they trace both events.
     if (event.fault !== 'kill' || this.#header.source === 'simulation') return;
     for (const name of event.nodes) {
       const lane = this.#laneOf(name);

@@ -64,8 +64,8 @@ export class TracedCluster {
         line: this.#monitor.sent(atMs, { src: from, dest: to, body }),
       });
     } else if (event.kind === 'send' && event.body.type === 'init') {
-      // Report a crash only when the restarted node is sent `init`. Messages from the killed process can appear in the
-      // trace after the kill, but never after this point.
+      // Delay reporting a crash until `init` is sent to the restarted node. Messages from the killed process can appear
+      // in the trace after the kill, but never after this point.
       if (this.#killed.delete(event.to)) this.#monitor.crashed(atMs, event.to);
     } else if (event.kind === 'receive' || event.kind === 'lose') {
       this.#recordArrival(atMs, event.id, event.kind === 'receive');

@@ -154,7 +154,10 @@ class NodeRun {
     this.#settle();
   }
 
-  /** Grants this node's pre-vote on behalf of all peers. A peer that would have rejected it still rejects the vote. */
+  /**
+   * Grants this node's pre-vote request on behalf of all peers. A peer that would have rejected the pre-vote still
+   * rejects the real vote request that follows.
+   */
   #grantPreVotes(): void {
     const { nodes, voters } = this.#world;
     for (const id of new Set([...nodes.map((node) => node.id), ...voters])) {

@@ -22,7 +22,7 @@ import { isProposal } from './world.ts';
 export interface History {
   /** Every entry that was ever committed, with the term of the leader that committed it. */
   readonly committed: readonly { readonly entry: EntryKey; readonly inTerm: number }[];
-  /** The leader of each term, by term. */
+  /** The leader of each term, sorted by term. */
   readonly leaders: readonly { readonly term: number; readonly leader: NodeId }[];
   /** Pending reads, each with the number of entries that were committed when it was requested. */
   readonly reads: readonly {
@@ -123,7 +123,7 @@ function recordCommitted({ committed }: History, change: Change): History['commi
     if (encodedEntryAt(log, index) === encodedCommittedAt(committed, index)) continue;
     throw new ViolationError(
       'state-machine safety',
-      `${id} considers ${encodedEntryAt(log, index)} committed at ${index}, not ${encodedCommittedAt(committed, index)}`,
+      `${id} considers ${encodedEntryAt(log, index)} committed at ${index}, but the entry committed at that index is ${encodedCommittedAt(committed, index)}`,
     );
   }
   if (commitIndex <= committed.length) return committed;
@@ -218,7 +218,7 @@ function checkEvents(committed: History['committed'], { changed, events }: Chang
     if (event.kind === 'restored' && committed[event.index - 1]?.entry[0] !== event.term) {
       throw new ViolationError(
         'state-machine safety',
-        `${changed.id} restores a snapshot that ends at index ${event.index} in term ${event.term}`,
+        `${changed.id} restores a snapshot that ends at index ${event.index} in term ${event.term}, but no such entry was committed`,
       );
     }
   }

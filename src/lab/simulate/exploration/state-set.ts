@@ -19,7 +19,7 @@ export class StateSet {
     return this.#size;
   }
 
-  /** Adds a row that was reached from `parent`. Returns false if the row is known. */
+  /** Adds a row that was reached from `parent`. Returns false if the set already contains the row. */
   add(row: readonly number[], parent: number): boolean {
     const mask = this.#slots.length - 1;
     let slot = hashOf(row) & mask;

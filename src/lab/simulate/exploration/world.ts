@@ -84,7 +84,10 @@ export interface World {
   readonly slowDisks: readonly NodeId[];
   /** Whether pre-votes are sent as messages or always granted; docs/testing/exploration.md says why. */
   readonly preVotes: 'asked' | 'granted';
-  /** The nodes that may time out. The next two fields list those that may crash and receive read requests. */
+  /**
+   * The nodes that may time out. Likewise, `mayCrash` lists those that may crash, and `mayRead` those that may receive
+   * read requests.
+   */
   readonly mayTimeOut: readonly NodeId[];
   readonly mayCrash: readonly NodeId[];
   readonly mayRead: readonly NodeId[];

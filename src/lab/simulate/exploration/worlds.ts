@@ -51,7 +51,8 @@ const electionWorlds: readonly World[] = [
   }),
   worldOf({
     name: 'pre-votes',
-    description: 'Pre-votes are real messages, which may arrive late or from an earlier round.',
+    description:
+      'Pre-votes are sent as messages instead of always being granted, and may arrive late or from an earlier round.',
     ids: abc,
     preVotes: 'asked',
     budgets: { timeouts: 2 },
@@ -225,7 +226,7 @@ const requestWorlds: readonly World[] = [
   worldOf({
     name: 'late-questions',
     description:
-      'A read index request is delayed or duplicated until its sender has elected another leader.',
+      'A delayed or duplicated read index request arrives after its sender has helped to elect another leader.',
     ids: abc,
     prelude: stableLeaderSteps(a, abc),
     budgets: { timeouts: 1, proposals: 1, reads: 2, duplicates: 1 },
@@ -278,7 +279,7 @@ const membershipWorlds: readonly World[] = [
   }),
   worldOf({
     name: 'replacement',
-    description: 'One voter replaces another, which has a slow disk and may crash.',
+    description: 'A new voter replaces an old voter that has a slow disk and may crash.',
     ids: [a, b],
     voters: [a],
     slowDisks: [a],

@@ -193,7 +193,8 @@ export class FaultInjector {
   }
 
   #mayLoseData(machine: Machine, copy: DiskCopy | null): boolean {
-    // Do not destroy data while any node reports corruption, because approval to discard its files may be in flight.
+    // Do not destroy data while any node reports corruption, because that node may be about to receive approval to
+    // discard its own files.
     const isAnyDamaged = this.#site.some(({ process, node }) => process?.guard.damageOf(node));
     if (machine.hasLostData || isAnyDamaged) return false;
     const isBootstrapped = this.#site.some((it) => it.process?.guard.cluster ?? savedCluster(it));
@@ -221,7 +222,8 @@ export class FaultInjector {
   #corrupt(machine: Machine): void {
     const { log } = this.#world;
     const { process } = machine;
-    // A clone could approve the repair in place of a member that has lost its data, and then vanish.
+    // A repair is unsafe while there is a clone and some member has lost its data. The clone could approve the repair
+    // on behalf of that member, and then disappear.
     const isUnsafe = this.clones.size > 0 && this.#site.some((it) => it.hasLostData);
     if (!process?.replica || machine.hasLostData || (isUnsafe && !this.#isReckless)) return;
     log(`${machine.address} detects corruption`);
@@ -284,7 +286,7 @@ export class FaultInjector {
     });
   }
 
-  /** Redirects a member's address to the node with the same name in the other cluster, or vice versa. */
+  /** Redirects a member's address to the node with the same name in a second, unrelated cluster, or vice versa. */
   #misroute(machine: Machine): void {
     const { hosts, log } = this.#world;
     const foreignMachine = this.#otherCluster.find(({ node }) => node === machine.node) as Machine;

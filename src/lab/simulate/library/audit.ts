@@ -38,7 +38,11 @@ export class Audit {
     this.#restoredCount = Math.min(this.#restoredCount, before.count);
     this.#applied.set(id, first);
     this.committedCount = Math.max(this.committedCount, before.count + 1);
-    this.#world.check('once', position === first, `${what}, but it was applied ${first}`);
+    this.#world.check(
+      'once',
+      position === first,
+      `${what}, but the command was first applied ${first}`,
+    );
     this.#world.check('version', version >= minVersion, `${what} instead of ${minVersion}`);
   }
 }

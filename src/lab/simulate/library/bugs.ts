@@ -5,7 +5,7 @@ import type { Defect } from './machine.ts';
 import { crash, replace } from './operations.ts';
 import type { Server } from './server.ts';
 
-/** The largest snapshot interval, in entries, that a run reaches. With a longer interval, it takes no snapshots. */
+/** The largest snapshot interval, in entries, with which a run takes snapshots. Runs are too short for longer ones. */
 const maxReachedSnapshotEntries = 100;
 
 const explanationMatches = ({ node }: Server, text: RegExp): boolean =>
@@ -24,8 +24,8 @@ async function withDefect(cluster: Cluster, defect: Defect, text: RegExp): Promi
     explanationMatches(server, text) &&
     [...server.warnings.values()].some((message) => text.test(message));
   await world.until('warned', `all nodes report ${text}`, () => servers.every(hasWarned));
-  // Skip the crash if the state machine keeps its state across restarts. It would fail the startup check, because the
-  // defective state cannot be encoded.
+  // Skip the crash if the state machine keeps its state across restarts. Such a state machine would fail the startup
+  // check, because its defective state cannot be encoded.
   if (!world.plan.keepsState && world.rng.chance(0.5)) await crash(cluster);
   await cluster.start();
   await setDefect(cluster, null);
@@ -52,7 +52,7 @@ export async function snapshotLimit(cluster: Cluster): Promise<void> {
   if (world.plan.snapshotEntries > maxReachedSnapshotEntries) return;
   for (const server of servers) server.expectedFailure = /\.note is undefined.* reached its limit/;
   await setDefect(cluster, 'undefinedField');
-  await world.until('warned', 'a node stops at the limit', () => {
+  await world.until('warned', 'a node stops at its log size limit', () => {
     for (const { node } of servers) if (node !== null) void clients.send('write', node, cluster);
     return servers.some(({ process }) => process === null);
   });
@@ -63,7 +63,8 @@ export async function snapshotLimit(cluster: Cluster): Promise<void> {
   }
   await cluster.start();
   await setDefect(cluster, null);
-  // Later steps re-enable the bug, so wait for snapshots that prevent a replay of the `setDefect` command.
+  // The fix is removed again below. First wait until every node has a snapshot that covers the `setDefect` commands, so
+  // that a restart does not replay them and trigger the bug.
   const index = Math.max(...servers.map(({ node }) => node?.status().commitIndex ?? 0));
   await world.until('live', 'all nodes have a new snapshot', () =>
     servers.every(({ node }) => (node?.status().snapshotIndex ?? 0) >= index),
@@ -74,7 +75,7 @@ export async function snapshotLimit(cluster: Cluster): Promise<void> {
   }
 }
 
-/** Code outside `apply` changes one node's state. The node must leave service, and is then replaced. */
+/** Changes one node's state outside `apply`, as buggy code might. The node must stop serving, and is then replaced. */
 export async function wrongState(cluster: Cluster): Promise<void> {
   const { world, servers } = cluster;
   const { committedCount } = cluster.audit;

@@ -34,7 +34,9 @@ export class Cluster implements ClusterConfig {
     this.servers = nodes.map((id) => new Server(this, id, version));
   }
 
-  /** Usually sends requests as soon as a node has started, because most programs do not wait for `ready`. */
+  /**
+   * Called when a node has started. Usually sends it requests at once, because most programs do not wait for `ready`.
+   */
   onStarted(node: SimulatedNode): void {
     for (const f of ['write', 'read'] as const) {
       if (this.world.rng.chance(0.7)) void this.clients.send(f, node, this);

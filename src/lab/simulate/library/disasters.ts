@@ -69,7 +69,7 @@ async function startSuccessor(
   for (const { volume } of cluster.servers) {
     for (const [name, bytes] of files) volume.replace(join(backupFolder, name), bytes);
   }
-  // At first, one address still belongs to a node of the old cluster.
+  // Start all new servers but one. A node of the old cluster may still run at that server's address.
   const stale = world.rng.pick(old.servers);
   const early = cluster.shuffled().filter(({ id }) => id !== stale.id);
   if (world.rng.chance(0.5)) stale.start();

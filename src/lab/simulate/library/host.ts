@@ -5,7 +5,10 @@ import { mountDisk } from '../../model/disk/mounted-disk.ts';
 import type { Volume } from '../store/volume.ts';
 import type { World } from './world.ts';
 
-/** A low minimum snapshot interval, so that a short run can reach the log size limit that is derived from it. */
+/**
+ * A low minimum snapshot interval, so that a short run can reach the log size limit, which is derived from this
+ * interval.
+ */
 const minSnapshotInterval = { snapshotEntries: 100, snapshotBytes: 0 };
 
 /** The wall clock runs this much faster, so that a node never reaches its daily limit of automatic repairs. */

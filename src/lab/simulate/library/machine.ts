@@ -83,7 +83,7 @@ export class Registers implements StateMachine<Command, string, Result, unknown>
     const defect = isFixed ? null : state.defect;
     if (defect === 'undefinedField') {
       if (format === 'json') return { state, note: undefined };
-      // Other formats accept `undefined`, so the machine throws the error itself.
+      // Only the JSON format rejects `undefined`. With other formats, the state machine must throw the error itself.
       throw new TypeError('.note is undefined');
     }
     const snapshot = { state, note: defect === 'largeState' ? 'x'.repeat(paddingBytes) : null };

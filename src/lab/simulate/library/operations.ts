@@ -40,7 +40,7 @@ export async function partition(cluster: Cluster): Promise<void> {
   world.hosts.partition([]);
 }
 
-/** A rolling upgrade, in which some servers are rolled back at first. */
+/** Performs a rolling upgrade. Before it completes, some servers are temporarily rolled back to the old version. */
 export async function upgrade(cluster: Cluster): Promise<void> {
   const { world, servers, version: old } = cluster;
   const deploy = async (server: Server, version: number): Promise<void> => {
@@ -83,7 +83,7 @@ export async function corrupt(cluster: Cluster): Promise<void> {
   server.volume.log.flipRandomBit((name) => /\.(wal|snapshot)$/.test(name));
 }
 
-/** Replaces a server by one with another name. */
+/** Replaces a server with a new server that has a different name. */
 export async function replace(
   cluster: Cluster,
   old: Server = cluster.world.rng.pick(cluster.servers),

@@ -10,7 +10,7 @@ export const rules = {
   version: "a command's version never decreases",
   ready: 'a ready node has caught up',
   running: 'no correct node is stopped by a failed self-check',
-  warned: 'a skipped check or snapshot is reported',
+  warned: 'a node warns when it skips a self-check or a snapshot',
   wrong: 'a node with a diverged state does not serve',
   once: 'all nodes apply each command once, in the same order',
   recovery: 'a restore keeps the data and excludes the old nodes',

@@ -15,7 +15,7 @@ export interface EffectiveCommand<Command> {
 }
 
 export interface SessionModelLimits extends SessionLimits {
-  /** The assumed size of each remembered result, with its overhead, in bytes. */
+  /** The assumed size of each command result in the session cache, including overhead, in bytes. */
   readonly resultWeight: number;
 }
 

@@ -29,7 +29,7 @@ export interface FaultEvent {
   readonly nodes: readonly string[];
   /** The members of `nodes` that a partition separates from every majority. */
   readonly isolated?: readonly string[];
-  /** Details, in a few words. */
+  /** A short description of the fault. */
   readonly text: string;
 }
 

@@ -19,7 +19,7 @@ interface Save {
 export type LoadCheckResult<Command> =
   | {
       readonly kind: 'held';
-      /** Parts of unacknowledged writes that were loaded. */
+      /** The parts of unacknowledged writes that survived the crash, and were therefore loaded. */
       readonly parts: readonly StoreWrite<Command>[];
     }
   | { readonly kind: 'wrong'; readonly problem: string };

@@ -1,4 +1,4 @@
-/** The store of a simulated node and its disk. Both survive the node's restarts. */
+/** A simulated node's log store and disk. Both survive the node's restarts. */
 
 import type { LogStore, StoredState } from '../../../persistence/log-store.ts';
 import type { SimulatedDiskFaults } from '../../model/disk/simulated-disk.ts';
@@ -14,8 +14,8 @@ export interface FileFaults extends SimulatedDiskFaults {
   /** The size of log segments; 0 means 64 KiB. */
   readonly segmentBytes: number;
   /**
-   * The mean free space that a starting node finds on its disk; 0 means no limit. When the disk
-   * is full the node halts, and is restarted later with new space.
+   * The mean free space that a starting node finds on its disk; 0 means no limit. When the disk is full the node halts,
+   * and is restarted later with more free space.
    */
   readonly diskRoomBytes: number;
 }

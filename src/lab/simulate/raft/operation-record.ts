@@ -150,7 +150,8 @@ export class OperationRecord<C, Q, R>
   ): void {
     const machine = this.#createMachine();
     const bounds = this.#bounds(queries, logIndexes);
-    // The queries are sorted by their lowest allowed index, so one pass over the log finds the indexes that match each.
+    // The queries are sorted by their lowest allowed index, so one pass over the log finds every query's matching
+    // indexes.
     const open = new Set<number>();
     let next = 0;
     let done = 0;
@@ -203,7 +204,8 @@ export class OperationRecord<C, Q, R>
       }
       return from;
     });
-    // Compute the upper bounds by going back in time, through queries by completion and commands by invocation.
+    // Compute the upper bounds in one pass backwards in time. The queries are visited by completion time, and the
+    // commands by invocation time.
     const ceilings = new Map<number, number>();
     let to = Number.POSITIVE_INFINITY;
     let last = commands.length - 1;

@@ -47,7 +47,7 @@ export class OverloadCheck {
   readonly #plan: Plan;
   readonly #dependencies: Dependencies;
   readonly #onBroken: OnViolation;
-  /** The time that the cluster has to serve clients again. It then has the same time to become idle. */
+  /** The cluster must serve clients again within this time, and must then become idle within the same time. */
   readonly #limitMs: number;
   #recovery: RecoveryStatus | null = null;
   #recoveringMs = 0;

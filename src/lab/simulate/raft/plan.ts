@@ -69,7 +69,7 @@ export function latencyOf({ faults }: Plan): Latency {
 /** The approximate number of `deferMs` delays that one request incurs when there are no faults. */
 const stepsPerRequest = 20;
 
-/** The additional `deferMs` delays for each entry ahead of a request, if entries are replicated one at a time. */
+/** If entries are replicated one at a time, each entry queued ahead of a request delays it by this many `deferMs`. */
 const stepsPerEntry = 7;
 
 /**
@@ -172,8 +172,8 @@ function generateSizeAndOverloads(
   const size = requestedNodes ?? (sample < largeShare ? randomSize : 0);
   const isLarge = size > smallClusterSize;
   const overloads = generateOverloads(random);
-  // Large clusters get the throughput of Maelstrom's network, because one unbatched entry takes 48 messages on 25
-  // nodes.
+  // Large clusters get the full throughput of Maelstrom's network, because replicating one entry without batching takes
+  // 48 messages in a 25-node cluster.
   if (isLarge) return { size, overloads: { ...overloads, capacity: 4000 } };
   const capacity = sample < limitedShare ? 100 * nextInteger(random, 20, 41) : 0;
   return { size: null, overloads: { ...overloads, capacity } };

@@ -21,8 +21,8 @@ export interface SimulateOptions<Command, Query, Result, Snapshot> extends Simul
   /** From 0 to 2 ** 32 - 1. The same seed, with the same other options, gives the same run. */
   readonly seed: number;
   /**
-   * Creates a state machine in its initial state. Default: the key-value machine behind
-   * `bin/lin-kv`, with the load of Maelstrom's workload.
+   * Creates a state machine in its initial state. Default: the key-value machine behind `bin/lin-kv`, driven by
+   * Maelstrom's lin-kv workload.
    */
   readonly machine?: () => StateMachine<Command, Query, Result, Snapshot>;
   /** Returns a client's next operation. Required if `machine` is set. `random` returns numbers in [0, 1). */

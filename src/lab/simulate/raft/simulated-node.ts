@@ -139,7 +139,10 @@ export class SimulatedNode<Command, B extends AnyBody> {
     this.#incarnation?.clock.resume();
   }
 
-  /** Schedules a crash after this many more actions, possibly in the middle of a step. */
+  /**
+   * Schedules a crash after this many more actions (sends, disk writes or applied commands), possibly in the middle of
+   * a step.
+   */
   crashAfter(actions: number): void {
     if (this.#incarnation !== null) this.#incarnation.actionsLeft = actions;
   }

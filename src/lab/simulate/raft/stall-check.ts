@@ -30,8 +30,8 @@ export class StallCheck {
   constructor(plan: Plan, dependencies: Dependencies, onBroken: OnViolation) {
     this.#dependencies = dependencies;
     const { clock, network, describeNodes } = dependencies;
-    // Allow twice the stall's length, because nodes may send at full capacity during it, and each message has a reply.
-    // The deadline ignores the actual backlog, so that flooding the network does not extend it.
+    // Allow twice the stall's length, because nodes may send at full capacity throughout the stall, and each message
+    // gets a reply. The deadline ignores the actual backlog, so that flooding the network does not extend it.
     const deadlineMs = clock.now() + 2 * (plan.faults.stallMs ?? 0) + recoveryLimitMs(plan);
     let lastUnhealthyMs = clock.now();
     clock.every(pollIntervalMs, () => {

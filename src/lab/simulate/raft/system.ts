@@ -70,7 +70,7 @@ export interface Clients<Operation, Completion extends CompletionBase, B extends
 
 export interface System<Command, Operation, Completion extends CompletionBase, B extends AnyBody> {
   start(context: NodeContext<Command, B>): NodeProcess<B>;
-  /** The format of commands in files. */
+  /** How commands are encoded in log files. */
   readonly commandFormat: CommandFormat<Command>;
   createClients(plan: Plan, nodes: readonly string[]): Clients<Operation, Completion, B>;
   /** Returns the unique ID of a state machine command, or null if commands have no IDs. */

@@ -65,7 +65,7 @@ export class TimeoutChecker {
     { kind, from, term }: Message<unknown>,
     view: RaftView,
   ): void {
-    // A node may skip its first campaign in favour of another node, whose pre-vote it grants.
+    // A node may skip its first campaign if it grants another node's pre-vote request.
     const isYielded = kind === 'preVoteRequest' && view.campaigns > 0 && !observation.hasCampaigned;
     if (isYielded) observation.waitingSince = view.ticks;
     if (term !== view.currentTerm) return;

@@ -6,7 +6,7 @@ export type Net =
   | 'invariants'
   /** A transition that the specification does not allow. */
   | 'specification'
-  /** No order of the operations explains the results of the clients. */
+  /** No order of the operations is consistent with the results that the clients received. */
   | 'linearizability'
   /** State machines differ after the same commands. */
   | 'machine'

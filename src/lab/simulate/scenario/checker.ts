@@ -84,7 +84,10 @@ export class ScenarioChecker {
     this.#recorder?.broken(violation.rule, violation.node, violation.detail);
   }
 
-  /** Reports a safety violation between two nodes, which counts even if the initial state was preset. */
+  /**
+   * Reports a safety violation between two nodes. Unlike other violations, it is reported even if the script has set
+   * the nodes' initial state.
+   */
   reportSafetyViolation(how: string): void {
     this.#report({ by: 'safety', rule: how, node: '', detail: '' });
   }

@@ -14,7 +14,7 @@ export type EventData =
       readonly message: Message<Command>;
       readonly copy: Message<Command>;
     }
-  /** A write was given to a disk, which completes it later if it is slow. */
+  /** A write was submitted to a disk. A slow disk completes the write later. */
   | {
       readonly kind: 'write';
       readonly node: NodeId;

@@ -21,7 +21,10 @@ export function encodeCommands(commands: readonly Command[]): Uint8Array {
   return new TextEncoder().encode(commands.join(','));
 }
 
-/** Encodes and decodes snapshots. If a script sets a snapshot's size, its commands are kept here, under an ID. */
+/**
+ * Encodes and decodes snapshots. If a script sets a snapshot's size, the snapshot holds only an ID, and this class
+ * stores the commands under that ID.
+ */
 export class SnapshotContents {
   readonly #contents: (readonly Command[])[] = [];
 

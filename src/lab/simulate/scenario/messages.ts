@@ -62,7 +62,10 @@ const term: Field = numberField('term', 'term', (defaults) => defaults.term);
 const nextTerm: Field = numberField('term', 'term', (defaults) => defaults.term + 1);
 const round: Field = numberField('round', 'round', (defaults) => defaults.round);
 
-/** The round of a pre-vote. Each incarnation of a node starts at a different number, so traces show the offset. */
+/**
+ * The round of a pre-vote. Each incarnation of a node numbers its rounds from a different base, so traces show the
+ * round relative to that base.
+ */
 const preVoteRound: Field = {
   usage: 'round=N',
   print: (values) => `round=${Number(values['round']) % sequencesPerIncarnation}`,

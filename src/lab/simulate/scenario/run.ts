@@ -42,7 +42,7 @@ const commandsReportingNoEffect = [
 ];
 
 export interface Outcome {
-  /** The scenario with the traces of this run. */
+  /** The text of the scenario, with this run's trace below each command. */
   readonly text: string;
   /**
    * The violation that ended the run, with its file and line. Null if there was none, or if the script expects it with

@@ -1,4 +1,4 @@
-/** An error in a script. The message says what is wrong, and which words are known. */
+/** An error in a script. The message says what is wrong, and which words would be valid. */
 export class ScriptError extends Error {
   override readonly name: string = 'ScriptError';
 }

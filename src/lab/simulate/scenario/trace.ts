@@ -159,7 +159,7 @@ interface JoinedEvent extends Event {
   readonly to: readonly NodeId[];
 }
 
-/** Joins consecutive messages from one node to several others into one line. */
+/** Merges consecutive identical messages from one sender into a single line that lists all receivers. */
 function joinSends(events: readonly Event[]): readonly JoinedEvent[] {
   const joined: JoinedEvent[] = [];
   let previous = '';

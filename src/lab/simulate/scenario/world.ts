@@ -19,7 +19,7 @@ import { Requests } from './requests.ts';
 import { SafetyChecker } from './safety.ts';
 import { ensure } from './script-error.ts';
 
-/** Short timeouts keep scenarios short. */
+/** The default Raft settings of scenarios. The timeouts are low, so that scripts need few ticks. */
 export const scenarioSettings: Settings = {
   ...defaultSettings,
   electionTimeoutTicks: { min: 10, max: 20 },

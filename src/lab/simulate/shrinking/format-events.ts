@@ -3,7 +3,7 @@
 import type { TraceEvent } from '../raft/trace.ts';
 import { linesOf } from './trace-formatter.ts';
 
-/** The size of the line groups whose repetitions are collapsed, such as a request followed by its rejection. */
+/** Repeated groups of this many lines are collapsed. An example is a request followed by its rejection. */
 const alternatingLines = 2;
 
 /**

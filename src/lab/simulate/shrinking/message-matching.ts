@@ -27,7 +27,8 @@ function withoutCommand(entry: Entry<unknown>): Entry<Command> {
 }
 
 /**
- * Returns the fewest fields that distinguish this message from the others, or all its fields if two are not enough.
+ * Returns the fewest fields that distinguish this message from the others, or all of its fields if more than two are
+ * needed.
  */
 export function distinguishingFields(
   message: Message<Command>,

@@ -65,7 +65,7 @@ class RunConverter {
   readonly #events: readonly TraceEvent[];
   readonly #writer: ScriptWriter;
   readonly #nodes: readonly NodeState[];
-  /** The event indexes of the deliveries whose message the network has duplicated, and delivers again later. */
+  /** The event indexes of the deliveries whose message arrives again later, because the network duplicated it. */
   readonly #deliveredAgain: ReadonlySet<number>;
 
   constructor(plan: Plan, events: readonly TraceEvent[]) {
@@ -159,7 +159,8 @@ class RunConverter {
   #addInput(node: NodeState, pendingInput: PendingInput): void {
     if (!this.#needsScriptLine(node, pendingInput.input)) return;
     if (this.#isDrainedBy(node, pendingInput.timeMs)) this.#write(node, 'each');
-    // Compare states only once time has advanced, because executing effects may give the core more inputs at once.
+    // Compare states only once time has advanced, because executing effects may give the core further inputs in the
+    // same instant.
     if (node.sinceMs === null && pendingInput.timeMs > node.stateMs) this.#compare(node);
     node.sinceMs ??= pendingInput.timeMs;
     node.pendingInputs.push(pendingInput);
@@ -192,7 +193,10 @@ class RunConverter {
     return true;
   }
 
-  /** Whether the input needs a script line. An instant disk in a scenario reports its completions by itself. */
+  /**
+   * Whether the input needs a script line. Disk completions need none if the scenario's disk is in `instant` mode,
+   * because that disk reports them automatically.
+   */
   #needsScriptLine(node: NodeState, input: Input<unknown>): boolean {
     const { disk } = this.#writer.node(node.name);
     const count = (kind: Input<unknown>['kind']): number =>
@@ -227,7 +231,8 @@ class RunConverter {
       node.isDiskSlow = isSlow;
     }
     if (!effects.some(isElectionWin)) return this.#write(node, 'together');
-    // Keep the batch open, because a new leader's first append includes the proposals that its election triggers.
+    // Keep the batch open, because a new leader's first append includes any commands that are proposed in reaction to
+    // the election.
     this.#write(node, 'later');
     this.#writer.write(`drain-once ${node.name}`);
   }

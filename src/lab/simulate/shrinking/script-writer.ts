@@ -42,7 +42,10 @@ export class ScriptWriter {
     return this.#state.world.node(name);
   }
 
-  /** Executes a line and appends it to the script. If it fails, records a divergence instead. */
+  /**
+   * Executes a line and appends it to the script. If the line fails, records that the script has diverged from the
+   * original run.
+   */
   write(line: string): void {
     if (this.violation !== null) return;
     const { step } = parseLine(line, this.lines.length + 1);

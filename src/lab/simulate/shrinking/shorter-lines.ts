@@ -22,7 +22,10 @@ function eachLine(shorter: (line: string) => readonly string[]): Shortening {
     shorter(lines[at] ?? '').map((line) => [...lines.slice(0, at), line, ...lines.slice(at + 1)]);
 }
 
-/** Simplifies a `deliver` or `duplicate` line by removing its field filters, with and without `first`. */
+/**
+ * Simplifies a `deliver` or `duplicate` line by removing its field filters. Returns one variant with the keyword
+ * `first`, and one without.
+ */
 function withoutFields(line: string): readonly string[] {
   const [, command, , rest] =
     /^(deliver|duplicate) (first )?(\w+ from \w+ to \w+)/.exec(line) ?? [];

@@ -171,10 +171,13 @@ function withDefaultLimits(plan: Plan): Plan[] {
   return [{ ...plan, ...defaults }, ...names.map((name) => ({ ...plan, [name]: defaults[name] }))];
 }
 
-/** Returns plans with simpler Raft settings: first the scenario settings, then all defaults, then one at a time. */
+/**
+ * Returns plans with simpler Raft settings: first those of scenario scripts, then all defaults, and then one setting
+ * reset at a time.
+ */
 function withDefaultSettings(plan: Plan): Plan[] {
   const { settings } = plan;
-  // Scale the timeouts to the cluster size, because a large cluster would fail merely from timeouts that are too short.
+  // Scale the timeouts to the cluster size, or a large cluster would fail just because they are too short.
   const short = settingsForSize(scenarioSettings, plan.nodes);
   const isShort = settings.electionTimeoutTicks.min === short.electionTimeoutTicks.min;
   const base = isShort ? short : settingsForSize(defaultSettings, plan.nodes);

@@ -116,7 +116,10 @@ class ScriptShrinker implements ShrunkScript {
     }
   }
 
-  /** Tries to remove half of the lines, a quarter, and so on. Starts at the top, because later lines matter most. */
+  /**
+   * Tries to remove half of the lines, a quarter, and so on. Starts at the top, because the failure depends most on the
+   * last lines.
+   */
   #removeBlocks(): void {
     for (let size = this.lines.length >> 1; size >= 1; size >>= 1) {
       let from = 1;
@@ -156,7 +159,10 @@ class ScriptShrinker implements ShrunkScript {
   }
 }
 
-/** Returns the keys under which a line can be removed with similar lines: `read n1 r1` has the keys `read` and `n1`. */
+/**
+ * Returns the groups that a line belongs to. The shrinker tries to remove all lines of a group together. For example,
+ * `read n1 r1` is in the groups `read` and `n1`.
+ */
 function groupsOf(line: string): readonly string[] {
   const [command = '', kind = ''] = line.split(' ');
   const [link = ''] = /\bfrom \w+ to \w+/.exec(line) ?? [];

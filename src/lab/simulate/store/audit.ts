@@ -107,7 +107,10 @@ export class Audit {
     if (plan.capacities !== null) await this.#testTransientFaults();
     if (hasSlowNetwork(plan)) await this.#testNetworkLiveness();
     if (modelHistory.reportedCorrupt.size > 0)
-      world.fail('the hash check reports no intact member', `${[...modelHistory.reportedCorrupt]}`);
+      world.fail(
+        'the hash check never reports an intact member as corrupt',
+        `${[...modelHistory.reportedCorrupt]}`,
+      );
     if (plan.comparesHashes) await this.#testHashCheck();
   }
 
@@ -327,7 +330,8 @@ export class Audit {
     await this.#retryAt(machine, 'the key count check', async (root) => {
       const { revision } = this.#context.modelHistory.model.state;
       const list = range(rangeRequest.create({ ...all, limit: 1 }));
-      // Reading at an explicit revision forces the transaction to be applied incrementally, regardless of the counts.
+      // Reading at an explicit revision forces the member to apply the transaction incrementally, whatever its cached
+      // key counts say.
       const requestRange = rangeRequest.create({ key: 'a', revision });
       const operations = [{ requestRange }, { requestDeleteRange: { ...all, prevKv: false } }];
       const write = transaction(
@@ -338,7 +342,7 @@ export class Audit {
         await root.write({ ...write, response: ignoring(write, { responses: [] }) }),
         await root.read(range(rangeRequest.create({ ...all, keysOnly: true }))),
       ];
-      // A rejected deletion was already checked when its response arrived.
+      // Accept NOSPACE here, because the client has already checked that any such rejection was justified.
       return replies.every(({ error }) => error === undefined || isNoSpace(error));
     });
     counts.view = view;
@@ -379,7 +383,8 @@ export class Audit {
         const { error } = await root.write(put(putRequest.create({ key: machine.name })));
         if (!/space/.test(error?.message ?? '')) return error === undefined;
         if (plan.capacities === null) world.fail('an operator can clear NOSPACE', machine.name);
-        // Compact again before retrying. Disk space is freed gradually, and tiny values need an additional compaction.
+        // Compact again before retrying. Disk space is freed gradually, and the space of tiny values is freed only by
+        // an additional compaction.
         await root.write(compaction(modelHistory.model.state.revision, false));
         return false;
       });
@@ -439,7 +444,8 @@ export class Audit {
     const { member } = frontend;
     const { voters } = member.replica.status().membership;
     if (2 * voters.filter((voter) => voter !== member.node).length <= voters.length) return;
-    // A write that the member has acknowledged but not applied yet could overwrite the corrupted key.
+    // Wait until the member has applied all writes that it has acknowledged. Otherwise one of them could overwrite the
+    // key that is corrupted below.
     await this.#waitFor(
       () => member.hasAppliedAcknowledged,
       () => `${machine.name} does not apply its writes`,
@@ -464,7 +470,7 @@ export class Audit {
       world.reach('a damaged member is found');
     else
       world.fail(
-        'the hash check reports no intact member',
+        'the hash check never reports an intact member as corrupt',
         `reported as corrupt: ${[...modelHistory.reportedCorrupt]}; expected only ${machine.name}`,
       );
     if (this.#context.plan.victims === 'none') return;

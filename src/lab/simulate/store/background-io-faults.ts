@@ -80,13 +80,13 @@ export class ThreadPoolModel {
     let hadFault = false;
     const round = (): void => {
       if (hadFault && fault() === null)
-        expectInTime('a recovered volume', this.#write('/side/log'));
+        expectInTime('a write to a volume that has recovered', this.#write('/side/log'));
       hadFault = fault() !== null;
       if (!hadFault) return;
       for (const path of auxiliaryFiles) void this.#write(path);
       for (const name of unresolvableNames) void this.#lookUp(name);
-      expectInTime('another volume', this.#write('/sound/log'));
-      expectInTime('the DNS lookup of another name', this.#lookUp('near'));
+      expectInTime('a write to a healthy volume', this.#write('/sound/log'));
+      expectInTime('the DNS lookup of a resolvable name', this.#lookUp('near'));
       expectInTime(
         'a password hash',
         this.budget.run(shortTaskLane, () => this.#pool.run(() => wait(clock, 50))),

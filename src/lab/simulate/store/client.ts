@@ -32,7 +32,10 @@ export interface CompletedCall<Response> {
   readonly logged: readonly HistoryEntry[];
   /** The model states that the member, which may lag behind the cluster, could have had during the RPC. */
   readonly local: readonly State[];
-  /** Whether the member's wait for its database size measurement may have timed out or failed during the RPC. */
+  /**
+   * Whether the member may have given up waiting for its database size to be measured, because the RPC outlasted that
+   * timeout or the member was faulty.
+   */
   readonly hasWaited: boolean;
 }
 
@@ -53,7 +56,7 @@ export interface RunContext {
 const timeoutOf = ({ network, largeValueBytes }: Plan): number =>
   10_000 + 3 * responseLimitMs(network) + 2 * transferMs(network, largeValueBytes);
 
-/** The RPCs whose responses have no revision in etcd. */
+/** The RPCs for which etcd's response header contains no revision. */
 const lacksRevision = /^Cluster\/|^Maintenance\/(Defragment|MoveLeader)$/;
 
 export const isError = ({ message }: CallError, name: ApiErrorName): boolean =>
@@ -191,7 +194,11 @@ export class Client {
       if (!this.mayBePermitted(read, local))
         this.#reportMismatch(read, reply, 'its user lacks permission');
       else if (states[0] === undefined) {
-        this.#reportMismatch(read, reply, `the store was at ${window[0]?.revision} or later`);
+        this.#reportMismatch(
+          read,
+          reply,
+          `the store was at revision ${window[0]?.revision} or later`,
+        );
       } else if (!states.some((state) => matchesOutcome(read, reply, outcomeIn(state))))
         this.#reportMismatch(read, reply, describeDifference(read, reply, outcomeIn(states[0])));
     });
@@ -218,13 +225,13 @@ export class Client {
       if (logged.some(isCorrect)) {
         const wasWithinQuota = local.some((state) => sizeOf(state) <= plan.quotaBytes);
         if (write.takesSpace && reply.answer && !wasWithinQuota && !isExempt())
-          this.#reportMismatch(write, reply, 'the quota was used up');
+          this.#reportMismatch(write, reply, 'the database already exceeded its quota');
         if (reply.answer && write.faults?.length)
-          this.#reportMismatch(write, reply, `it should fail with ${write.faults}`);
+          this.#reportMismatch(write, reply, `the write should have failed with ${write.faults}`);
       } else if ((logged.length === 0 || write.name) && this.isRejectedLocally(write, completed)) {
         modelHistory.recordRejected(tag);
       } else if (logged[0]?.outcome === undefined)
-        this.#reportMismatch(write, reply, 'it is not in the log');
+        this.#reportMismatch(write, reply, 'the write is not in the Raft log');
       else {
         const { state, outcome } = logged[0];
         this.#reportMismatch(

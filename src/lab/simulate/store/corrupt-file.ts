@@ -9,7 +9,7 @@ import type { Rng } from './rng.ts';
 import type { Volume } from './volume.ts';
 
 export interface FileCorruption {
-  /** The description in the trace of a run. */
+  /** Describes the corruption, for the run's trace. */
   readonly text: string;
   /**
    * Whether data that the member needs is known to be still corrupted. False if only unused bytes may have been hit.
@@ -58,7 +58,7 @@ export function corruptFile(
   const [originalByte] = file.read(at, 1);
   file.flip(8 * at + rng.below(8));
   const [corruptedByte] = file.read(at, 1);
-  // The corruption is uncertain if the file has unsynced writes, because they may overwrite the flipped bit.
+  // If the file has unsynced writes, they may overwrite the flipped bit, so the corruption may never be detected.
   const wasNeeded =
     corruptedByte !== originalByte &&
     at < usedBytes &&

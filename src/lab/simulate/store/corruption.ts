@@ -33,7 +33,7 @@ export class CorruptionInjector {
     return this.#context.plan.victims === 'any' && rng.chance(0.3);
   }
 
-  /** Whether to inject the next corruption now, because waiting would not make more members eligible. */
+  /** Whether to inject the next corruption now. True once waiting for repairs would not yield a better target. */
   get isDue(): boolean {
     const { victims } = this.#context.plan;
     const { machines } = this.#cluster;
@@ -53,9 +53,9 @@ export class CorruptionInjector {
       const { health, process, volume } = machine;
       const isStopped = process === null || rng.chance(0.3);
       if (isStopped) this.#cluster.killAndRestart(machine, rng);
-      // Skip the JSON identity files where automatic repair is impossible. A member needs an operator if it loses
-      // several of them, or any before it has joined. A single-member cluster without cluster.json is mistaken for a
-      // directory of release 0.2.0, and gets a new identity.
+      // Skip the JSON identity files where automatic repair is impossible. A member needs manual recovery if it loses
+      // several of these files, or loses one before it has joined the cluster. A single-member cluster without
+      // cluster.json is mistaken for a directory of release 0.2.0, and gets a new identity.
       const skipsJsonFiles = !health.isHealthy || this.#cluster.machines.length === 1;
       if (skipsJsonFiles) world.recordExemption('sparedJson');
       const corruption = corruptFile(volume, rng, skipsJsonFiles);

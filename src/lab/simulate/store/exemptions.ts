@@ -11,40 +11,46 @@ export const exemptions = {
   unmeasured:
     'the database size or quota check is inexact while the size is being measured or changed',
   overtaken: 'a lock request fails because authentication is enabled while it runs',
-  ownLease: 'a lock request loses the lease that its member granted implicitly',
-  largeRevision: "a watch is cancelled at a revision that exceeds the member's size limit",
+  ownLease: 'a lock request fails because the lease that the member created for it has ended',
+  largeRevision:
+    "a watch is cancelled because the events of one revision exceed the member's size limit",
   lostHistory: 'a watch is cancelled because the member no longer retains its history',
   // Exemptions from the checks of network traffic and elections.
   refusedCommand: 'a command is forwarded again after it was rejected',
   shortDetour: 'a small message is resent over a relay route',
-  newDetour: 'the liveness test allows time to relay around a slow or lossy link of the leader',
-  unheardWinner: 'a member campaigns before it has heard from the successor of a faulty leader',
+  newDetour:
+    'the liveness test allows extra time to set up a relay around a slow or lossy link to the leader',
+  unheardWinner:
+    'after a faulty leader is replaced, a member campaigns before it has heard from the new leader',
   // Exemptions for disk failures and corruption.
   failedWrite: 'a member exits after EIO from a write or a sync',
   failedRead: 'startup fails after EIO from a read',
-  unreadableLeaders: 'several leaders stop in turn, because reads fail on all disks',
+  unreadableLeaders: 'several successive leaders step down, because reads fail on all disks',
   damagedMajority: 'the final audit is skipped because a majority is corrupted',
-  sparedJson: 'JSON files are not corrupted on a member that is alone, new or already corrupted',
+  sparedJson:
+    'JSON identity files are exempt from corruption if the member is the only one, new or already corrupted',
   unknownDirectory: 'an operator empties the corrupted directory of a new or wiped member',
   absentMember: 'an operator starts an added member, because a repair needs a higher feature level',
   // Exemptions from the disk space checks.
   ignoredMessage: 'a message is sent again to a member that had no disk space for it',
-  fullLeader: 'a leader with little space causes an election',
+  fullLeader: 'an election is held because the leader is low on disk space',
   hastyCopies:
-    'a write exceeds its size estimate at a limit on deferred deletions, while space is plentiful',
+    'a write exceeds its size estimate because it hits the limit on deferred deletions, while disk space is plentiful',
   hiddenLimit: 'a disk counts as full for a while after ENOSPC, although it reports free space',
   takenSpace:
     'a member waits for space after another program filled its disk, or after an injected ENOSPC',
-  fullMinority: 'a member fills its disk and waits, while the others are a majority',
+  fullMinority:
+    'a member fills its disk and waits for free space, but the remaining members still form a majority',
   lacksTables:
     "a disk counts as full, because the leader's SSTables do not fit next to the member's own",
   staysBehind:
     "an operator adds space, because the leader's SSTables do not fit next to a member's own",
   longKeys:
     'a disk counts as full, because keys longer than 1/1000 of its size have enlarged the manifest',
-  tinyDiskFull: 'a member fills a disk that is below the minimum supported size, and waits',
+  tinyDiskFull:
+    'a member fills a disk that is below the minimum supported size, and waits for free space',
   tinyDiskGrows:
-    'an operator enlarges a disk that is below the minimum supported size, as its member requests',
+    'an operator enlarges a disk that is below the minimum supported size, after the member asks for more space',
 } as const;
 
 export type Exemption = keyof typeof exemptions;

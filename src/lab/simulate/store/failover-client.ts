@@ -36,7 +36,7 @@ export class FailoverClient {
     this.#stream?.client.connection.destroy();
   }
 
-  /** Resolves to true when the watch has reached the current revision, and to false when it has ended. */
+  /** Resolves to true when the watch has reached the current revision, and to false if the watch stream ends first. */
   async #watch(next: Machine): Promise<boolean> {
     const { world, modelHistory } = this.#context;
     if (!this.#stream?.isOpen) {

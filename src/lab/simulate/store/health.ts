@@ -7,11 +7,15 @@ import { dayMs, type World } from './world.ts';
 const maxRepairsPerDay = 3;
 
 export class Health {
-  /** False until the member has joined, and after corruption or data loss until it is a voter or learner again. */
+  /**
+   * True once the member has joined. Corruption or data loss resets it until the member is a voter or learner again.
+   */
   isHealthy = false;
   /** Whether the member has ever joined the cluster with its current data directory. */
   hasJoined = false;
-  /** When the member first reported corruption since it was last intact. */
+  /**
+   * When the member first reported its current corruption, or null if it has reported none since it was last intact.
+   */
   reportedMs: number | null = null;
   readonly #name: string;
   readonly #world: World;
@@ -41,7 +45,9 @@ export class Health {
     return recent.length >= maxRepairsPerDay;
   }
 
-  /** Returns a corruption that was injected by `sinceMs`, and that any later file verification must detect. */
+  /**
+   * Returns a corruption that was injected at or before `sinceMs`, and that any later file verification must detect.
+   */
   certainCorruption(sinceMs: number): FileCorruption | undefined {
     return this.#corruptions.find(({ atMs, isCertain }) => atMs <= sinceMs && isCertain());
   }

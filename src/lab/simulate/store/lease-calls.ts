@@ -71,7 +71,8 @@ export class LeaseCalls {
       if (client.isRejectedLocally(operation, completed)) return;
       const ttl = reply.answer?.TTL;
       const wasGone = since.some(({ leases }) => !leases.has(id));
-      // A renewal may fail for an existing lease that is about to expire, but not while an earlier TTL still covers it.
+      // Renewing an existing lease may fail if the lease is about to expire. It must not fail before a TTL that the
+      // store returned earlier has run out.
       const isGuaranteed = this.#guarantees.some(
         (each) =>
           each.id === id &&

@@ -85,7 +85,7 @@ export class LockCalls {
     return this.#waiting.size > 0;
   }
 
-  /** Releases each lock by deleting its owner's key, unless the owner's own request has not returned yet. */
+  /** Releases each lock by deleting its owner's key, unless the owner is still waiting for its lock response. */
   async release(root: Client): Promise<boolean> {
     for (const name of lockNames) {
       const { key } = this.#ownerOf(name, this.#context.modelHistory.model.state) ?? {};

@@ -291,7 +291,10 @@ export class Machine {
     const isFailure = /has failed|cannot be read|malformed/.test(message);
     if (isFailure && process.isFaulty()) world.recordExemption('troubled');
     else if (isFailure)
-      world.fail('no task of a member fails', `${name}: ${message}: ${JSON.stringify(fields)}`);
+      world.fail(
+        'a healthy member logs no failure',
+        `${name}: ${message}: ${JSON.stringify(fields)}`,
+      );
     if (message === 'this member has replaced its previous incarnation')
       world.reach('a member replaces its previous incarnation');
     const leads = process.member !== null && process.member.replica.leader === process.member.node;

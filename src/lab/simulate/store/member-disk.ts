@@ -13,7 +13,7 @@ import type { Volume } from './volume.ts';
 
 export interface Mount {
   readonly volume: Volume;
-  /** The clock of the process, so that no disk operation completes after a crash. */
+  /** The process's clock. It stops at a crash, so no disk operation completes afterwards. */
   readonly clock: Clock;
   readonly threads: ThreadPoolModel;
   readonly rng: Rng;

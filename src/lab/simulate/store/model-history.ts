@@ -158,8 +158,8 @@ export class ModelHistory {
     if (sent.isRefused) this.#world.fail('a rejected write has no effect', write.text);
     if (user !== undefined && user !== sent.user)
       this.#world.fail(
-        'a write is logged for the user who sent it',
-        `${write.text} was sent by ${sent.user}, but logged for ${user}`,
+        'the Raft log attributes each write to the user who sent it',
+        `${write.text} was sent by ${sent.user}, but the Raft log attributes it to ${user}`,
       );
     sent.isApplied = true;
     return [`write ${tag}`, write];

@@ -25,7 +25,7 @@ export interface State {
   readonly compactRevision: number;
   /** The time to live of each lease, in seconds. */
   readonly leases: ReadonlyMap<bigint, number>;
-  /** The newest term in which a leader has logged a lease expiry command. */
+  /** The newest term in which a leader has appended a lease expiry command to the log. */
   readonly leaseTerm: number;
   readonly users: Users;
   /** The total size of all key-value versions that have not been compacted. */

@@ -134,7 +134,7 @@ export class NetworkLivenessTest {
     const detail = `${machine.name} was missing ${missingBytes} bytes, and was sent ${sentBytes}`;
     world.log(detail);
     if (sentBytes > 1.2 * missingBytes + allowanceBytes(world.clock.now() - startMs))
-      world.fail('catching up sends little more than is missing', detail);
+      world.fail('a lagging member is sent little more than the data it lacks', detail);
     const hasSnapshot = machine.process?.counts.snapshots !== 0;
     world.reach(`a member catches up in time by ${hasSnapshot ? 'a snapshot' : 'entries'}`);
   }

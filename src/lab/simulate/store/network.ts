@@ -63,9 +63,9 @@ export const maxOverLinks = ({ links }: Network, measure: (link: Link) => number
   Math.max(...[perfectLink, ...links.values()].map(measure));
 
 /**
- * The time limit for a small request. A write at a follower takes two round trips, and may wait as long for the
- * previous write. A fifth round trip is the margin. Each message may queue behind one packet, three packets may be
- * lost, and disks and timers get 300 ms.
+ * The time limit for a small request. It allows five round trips: two for a write at a follower, two for waiting on the
+ * previous write, and one as a margin. Each message may queue behind one packet, three packets may be lost, and disks
+ * and timers get 300 ms.
  */
 export const responseLimitMs = (network: Network): number =>
   300 +
@@ -91,7 +91,7 @@ export const failoverMs = (network: Network): number =>
   2 * Math.max(network.electionMs, network.links.size > 0 ? slowLinkTimeoutMs : 0) +
   3 * responseLimitMs(network);
 
-/** The time limit until the clients of a stalled member are served by another one. */
+/** The time within which another member must start serving the clients of a stalled member. */
 export const outageMs = (network: Network): number =>
   5 * Math.max(1000, network.electionMs, network.links.size > 0 ? slowLinkTimeoutMs : 0) +
   3 * responseLimitMs(network);

@@ -24,7 +24,7 @@ export interface Operation<Response extends RpcResponse = RpcResponse> {
   /** The method's name, without the package `etcdserverpb`. */
   readonly method: string;
   readonly request: Uint8Array;
-  /** The description in the trace of a run. */
+  /** Describes the RPC, for the run's trace. */
   readonly text: string;
   readonly response: {
     encode(response: Partial<Response>): Uint8Array;

@@ -32,7 +32,7 @@ export async function checkStatus(client: Client): Promise<api.StatusResponse | 
   return answer;
 }
 
-/** Checks that the hash of the latest state belongs to the revision in the response header. */
+/** Requests the hash of the latest state, and checks that it equals the hash at the response header's revision. */
 export async function checkHash(client: Client, method: 'Hash' | 'HashKV'): Promise<void> {
   const requestHash = (method: string, revision: number) =>
     client.call(

@@ -73,7 +73,7 @@ export const extraStepKinds = [
 
 type ExtraStepKind = (typeof extraStepKinds)[number];
 
-/** Which members the `corrupt` steps target. Except with `majority`, only a minority is corrupted at a time. */
+/** Which members the `corrupt` steps target. In all modes but `majority`, at most a minority is corrupted at a time. */
 export type Victims = 'none' | 'any' | 'inTurn' | 'same' | 'majority';
 
 export interface Step {
@@ -161,7 +161,10 @@ export const minSupportedDiskFiles = 4096;
 /** The smallest fully supported disk size, scaled down so that a simulation can fill the disk quickly. */
 const minSupportedDiskBytes = minSupportedDiskFiles * 1000;
 
-/** Chooses a minimum file size and reserved space that relate to the scaled-down disk as the defaults do to 256 MiB. */
+/**
+ * Chooses the minimum file size and the reserved space for a scaled-down disk. They keep the proportions that the
+ * default values have on a 256 MiB disk.
+ */
 function generateScaledThresholds(rng: Rng): RandomThresholds {
   const leastFileBytes = rng.between(500, minSupportedDiskBytes / minSupportedDiskFiles);
   return { leastFileBytes, reserveBytes: 1024 * leastFileBytes };
@@ -244,7 +247,7 @@ export function drawPlan(seed: number): Plan {
       floods: hasSmallDisks ? 2 : 0,
       corruptions: { none: 0, any: 5, inTurn: 2 * initialMembers, same: 8, majority: 3 }[victims],
     }).map((step) => ({ ...step, atMs: pace * step.atMs })),
-    // The clients that run during transient faults need free space for their puts.
+    // Skip transient faults if the quota is small, because the clients that run during them need space for their puts.
     transientFaults:
       quotaBytes < 2 ** 31
         ? []

@@ -22,7 +22,7 @@ const rules = {
   recovery: 'the cluster recovers fully from a transient fault',
   elections: 'a fault on all members causes no election storm',
   minority: 'a faulty minority never blocks the majority',
-  service: 'a shared fault leaves members in service',
+  service: 'a widespread fault never takes all members out of service',
   replacement: 'a rolling replacement keeps the majority',
 } as const;
 
@@ -59,7 +59,8 @@ export class RecoveryTest {
     const [victims, seed] = [this.#victims(target), this.#rng.seed()];
     const { term, electionsWon } = elections;
     for (const machine of machines) machine.haltsAsLeader = 0;
-    // A background I/O fault does not affect the data, so it justifies no failure unless members restart.
+    // A background I/O fault does not affect the members' data, so the checks are not relaxed for it unless members
+    // also restart.
     const exempt = isBackgroundIoFault(kind) && !restarts ? [] : victims;
     const faultEnders = victims.flatMap((machine) => {
       world.log(`${machine.name} has ${kind}`);
@@ -79,8 +80,8 @@ export class RecoveryTest {
     for (const end of faultEnders) end();
     await this.#awaitReadiness();
     const [terms, leaders] = [elections.term - term, elections.electionsWon - electionsWon];
-    // Allow one new leader for a restart, and one for failing reads. Count leaders instead of terms in those cases,
-    // because an election on slow disks may take many terms.
+    // Allow one extra leader change if members restart, and one if disk reads fail. In those cases, count leaders
+    // instead of terms, because an election on slow disks may take many terms.
     const halts = machines.reduce((sum, { haltsAsLeader }) => sum + haltsAsLeader, 0);
     const forReads = kind === 'failing reads' ? Math.max(1, halts) : 0;
     if (forReads > 1) world.recordExemption('unreadableLeaders');
@@ -233,7 +234,10 @@ export class RecoveryTest {
     }
   }
 
-  /** Waits until `problem` returns false, or fails the run. The timeout lets a member rejoin and receive all data. */
+  /**
+   * Waits until `problem` returns false, and fails the run on timeout. The timeout is long enough for a member to
+   * rejoin and receive all data.
+   */
   async #waitFor(rule: string, problem: () => string | false): Promise<void> {
     const { world, plan, modelHistory } = this.#context;
     const limitMs =

@@ -11,7 +11,10 @@ type Keys = Pick<kv.RangeRequest, 'key' | 'rangeEnd'>;
 
 const prefixes = ['a/', 'b/', 'c/'];
 
-/** Suffixes that make keys prefixes of each other, and contain the keyspace's escape and terminator bytes. */
+/**
+ * Key suffixes for edge cases. They produce keys that are prefixes of other keys, and keys that contain the escape and
+ * terminator bytes of the keyspace's encoding.
+ */
 const edgeCaseSuffixes = ['\0', '\0\0', '\0\xff', '\xff', '\x01', '/'];
 
 export class Requests {

@@ -24,16 +24,19 @@ export class RetransmissionCheck {
   }
 
   /**
-   * Checks a sent message for repeated payloads. `ignoredMs` is when its receiver last dropped one for lack of space.
+   * Checks a sent message for repeated payloads. `ignoredMs` is when the receiver last dropped a message for lack of
+   * disk space.
    */
   inspect({ connection, from, to, message }: SentMessage, ignoredMs: number): void {
     const packet = decodePacket(message);
-    // Skip link probes, and relayed messages before their last hop, which may be lost on a later hop and be resent.
+    // Skip link probes. Also skip a relayed message until its last hop, because a later hop may lose it, and the sender
+    // must then resend it.
     if (packet.kind === 'survey' || (packet.kind === 'relayed' && packet.path.length > 0)) return;
     const { type, outcome, id } = packet.payload;
     if (type === 'forwardResponse' && (outcome as Fields)['kind'] === 'refused')
       this.#refused.add(`forwarded command ${id} of ${to}`);
-    // Small relayed messages may be resent: a new relay route drops large messages, so the receiver rejects later ones.
+    // A small relayed message may be resent. A new relay route drops large messages at first, and the resulting gap
+    // makes the receiver reject the small messages that follow.
     const isSmallRelayed = packet.kind === 'relayed' && message.length <= largeMessageBytes;
     const origin = packet.kind === 'relayed' ? packet.origin : from;
     const carried = this.#carried.get(connection) ?? new Map<string, number>();

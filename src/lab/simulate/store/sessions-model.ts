@@ -1,4 +1,4 @@
-/** A model of deduplication: a logged command takes effect only if its session is open, and at most once. */
+/** A model of deduplication: a command in the Raft log takes effect at most once, and only if its session is open. */
 
 import type { SessionCommand } from '../../../machine/session-command.ts';
 

@@ -38,7 +38,8 @@ export async function checkStalledWatches(
   await writeAndCompact(reader);
   const reconnect = isolate();
   await writeAndCompact(writer);
-  // Wait until the peer connections break and drop their data, but less than the 3 s after which watches are cancelled.
+  // Wait long enough for the peer connections to break and drop their buffered data. Stay below 3 s, after which
+  // watches are cancelled.
   await world.sleep(2000);
   reconnect();
   const { error } = await reader.read(range(rangeRequest.create({ key })));

@@ -14,7 +14,7 @@ import { allKeys, rootCredentials } from './workload.ts';
 /** The interval at which a client repeats its put, watch check and read. */
 const roundMs = 1000;
 
-/** The clients at one member. */
+/** The clients that are connected to one member. */
 export class SteadyClients {
   readonly root: Client;
   readonly #context: RunContext;
@@ -70,7 +70,10 @@ export class SteadyClients {
     return world.within(`an event at ${this.#name}`, this.#responseLimitMs + loadMs, seen);
   }
 
-  /** Repeats a put, a watch check and a read until `stop`. Reads on the leader get no extra time for large values. */
+  /**
+   * Repeats a put, a watch check and a read until `stop`. `loadMs` is extra time for requests that queue behind large
+   * values. It does not apply to reads on the leader.
+   */
   keepWorking(loadMs: number, isLeader: boolean): void {
     const key = `small/${this.#name}`;
     const read = range(rangeRequest.create({ key }));
@@ -81,13 +84,15 @@ export class SteadyClients {
   }
 
   /**
-   * Grants a lease, and keeps renewing it in the background until `stop`. Renewals get no extra time for large values.
-   * Each renewal completes before the previous TTL runs out, so `LeaseCalls` fails the run if the lease expires.
+   * Grants a lease, and keeps renewing it in the background until `stop`. The time limit of a renewal is not extended
+   * when large values are in flight. Each renewal completes before the previous TTL runs out, so `LeaseCalls` fails the
+   * run if the lease expires.
    */
   async keepLease(leases: LeaseCalls, id: bigint, isLong: boolean): Promise<void> {
     const ttl = Math.max(2, Math.ceil((2 * this.#responseLimitMs) / 1000));
     await this.expectSuccess('a grant', 0, leases.grant(this.root, id, isLong ? 600 : ttl));
-    // Allow extra time for renewing a long lease, which waits up to a second or two round trips for a log commit.
+    // Allow extra time to renew a long lease. The renewal waits for its log entry to commit, for up to one second or
+    // for two round trips.
     const loggingMs = isLong ? 1000 + this.#responseLimitMs : 0;
     // etcd's clients renew after a third of the TTL.
     this.#repeat((1000 * ttl) / 3, () =>

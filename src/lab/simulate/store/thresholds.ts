@@ -7,7 +7,10 @@ export type RandomThresholds = Partial<Pick<Thresholds, ThresholdName>>;
 
 type Range = readonly [min: number, max: number];
 
-/** The range of each threshold. Null means that it is not randomized, as only sockets, flags or backups use it. */
+/**
+ * The range of each threshold. Null marks a threshold that is not randomized, because it affects only sockets, flags or
+ * backups.
+ */
 const ranges: { readonly [name in ThresholdName]: Range | null } = {
   budgetBytes: null,
   peerBytes: null,
@@ -85,7 +88,10 @@ const shared: readonly ThresholdName[] = ['sentResultBytes', 'resultBytes', 'lon
 /** Thresholds that use a separate random generator, so that they do not change the plans of existing test seeds. */
 const overloadNames: readonly ThresholdName[] = ['applyDelayMs', 'longReads', 'liveEvents'];
 
-/** Thresholds that are always scaled down, because with their defaults a run would mostly be zero-filling megabytes. */
+/**
+ * Thresholds that are always scaled down, because with their defaults a run would spend most of its time filling large
+ * files with zeros.
+ */
 export const alwaysRandomized: readonly ThresholdName[] = [
   'segmentBytes',
   'memtableBytes',

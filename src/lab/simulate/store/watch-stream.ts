@@ -80,7 +80,9 @@ export class WatchStream {
     );
   }
 
-  /** Resolves to true when the stream has all events, or has ended. */
+  /**
+   * Waits until the stream has received all events up to the current revision, or has ended. Always resolves to true.
+   */
   async catchUp(): Promise<true> {
     const { world, modelHistory } = this.client.context;
     for (;;) {
@@ -102,7 +104,8 @@ export class WatchStream {
   #receive(response: WatchResponse): void {
     const { created, canceled, events, compactRevision } = response;
     const [id, revision] = [Number(response.watchId), response.header?.revision ?? 0];
-    // An event message may carry an old revision in its header. As in etcd, a cancellation due to compaction has none.
+    // A message with events may carry an old revision in its header. As in etcd, the header of a cancellation due to
+    // compaction has no revision.
     const states = this.client.statesFrom(created || canceled ? this.#firstHistoryIndex : 0);
     if (compactRevision === 0) this.client.checkHeader(watchOperation, response, states);
     if (created) return this.#begin(id, revision, response);
@@ -130,12 +133,14 @@ export class WatchStream {
       const code = /too many/.test(message) ? codes.resourceExhausted : codes.unknown;
       const completed = { reply: { error: { code, message } }, local: states, hasWaited: false };
       if (!client.isRejectedLocally({ isPermitted, request: new Uint8Array(0) }, completed))
-        this.#fail(`${client.name} is refused the watch ${show(request)}: ${cancelReason}`);
+        this.#fail(
+          `the watch request ${show(request)} of ${client.name} was rejected: ${cancelReason}`,
+        );
       return;
     }
     const name = `${id} of ${client.name}`;
     if (!client.mayBePermitted({ isPermitted }, states))
-      this.#fail(`the watch ${name} lacks permission for its keys`);
+      this.#fail(`the watch ${name} was created, although its user may not read the watched keys`);
     const { process, frontend } = client.connection;
     const { compactRevision, sizes } = frontend.machine.keyspace;
     const initial = {

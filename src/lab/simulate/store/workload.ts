@@ -111,7 +111,7 @@ export class Workload {
     this.#call(kind, stepContext).catch((error: unknown) => context.world.recordException(error));
   }
 
-  /** Runs a step just as some member starts background work, which a random time would rarely hit. */
+  /** Runs a step at the moment when some member starts background work. A randomly timed step would rarely do so. */
   #runOnBackgroundWork(number: number, rng: Rng): void {
     const kind = rng.pick([
       'keepWriting',
@@ -227,7 +227,9 @@ export class Workload {
     }
   }
 
-  /** Grants a lease. Then it may renew the lease just as it expires, or renew it early and transfer leadership. */
+  /**
+   * Grants a lease. May then renew the lease at the moment of its expiry, or renew it early and transfer leadership.
+   */
   async #grant(stepContext: StepContext): Promise<void> {
     const { rng, requests, client, root } = stepContext;
     const { world } = this.#context;
@@ -321,7 +323,7 @@ async function overload({ rng, requests, root }: StepContext): Promise<void> {
   }
 }
 
-/** Puts values until a disk is full. Then it often deletes keys and compacts. */
+/** Puts values until a disk is full, and then often deletes keys and compacts. */
 async function flood(stepContext: StepContext, capacityBytes: number): Promise<void> {
   const { rng, requests, root } = stepContext;
   const { world, plan, modelHistory } = root.context;

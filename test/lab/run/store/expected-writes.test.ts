@@ -28,7 +28,7 @@ test('the final key check reports a key that was written to a different cluster'
 test('the final key check reports a write that took effect despite NOSPACE', () => {
   const keys = mapOf({ 'kept/0': 2, 'kept/1': 3, 'kept/2': 4 });
   assert.deepEqual(checkKeys('n1', keys, acknowledged, [], new Set(['kept/2', 'kept/3'])), [
-    'n1 has a write that was refused with NOSPACE: kept/2',
+    'n1 has applied a write that was refused with NOSPACE: kept/2',
   ]);
 });
 

@@ -69,7 +69,7 @@ test('the store test reports members that never list their client URLs, and stop
     interrupt: new AbortController().signal,
   });
   assert.deepEqual(violations, [
-    'a member does not list all members, although all faults have ended',
+    'some member returns an incomplete or wrong member list, although all faults have ended',
   ]);
   const callCount = areListed.mock.callCount();
   await sleep(realClock, 300);

@@ -85,7 +85,10 @@ test('the store simulator detects a large entry that is sent twice', async (t) =
 test('the store simulator detects a follower catch-up that sends too many bytes', async (t) => {
   sendAppendsTwice(t);
   t.mock.method(RetransmissionCheck.prototype, 'inspect', () => {});
-  assert.match(await firstViolation(planWith({}, 100_000)), /^catching up sends little more than/);
+  assert.match(
+    await firstViolation(planWith({}, 100_000)),
+    /^a lagging member is sent little more than/,
+  );
 });
 
 test('slow-network seeds cover 3 and 5 members, custom election timeouts, a remote member and worst-case links', () => {

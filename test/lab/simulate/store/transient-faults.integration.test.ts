@@ -55,7 +55,10 @@ for (const kind of ['a full disk', 'a frozen disk', 'a partition'] as const)
 test('the store simulator detects members that all stop serving when every disk is slow', async (t) => {
   t.mock.method(StallDetector.prototype, 'receive', () => {});
   const fault = { kind: 'a slow disk', target: 'all', restarts: true } as const;
-  assert.match(await firstViolationWith(fault, 30), /^a shared fault leaves members in service/);
+  assert.match(
+    await firstViolationWith(fault, 30),
+    /^a widespread fault never takes all members out of service/,
+  );
 });
 
 const kind = 'a rolling replacement';

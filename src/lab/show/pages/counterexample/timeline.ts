@@ -137,7 +137,8 @@ function tipOf(operation: ShownOperation): string {
     const to = completedMs === null ? 'never answered' : `to ${formatTime(completedMs)}`;
     lines.push(`from ${formatTime(invokedMs)} ${to}`);
   }
-  if (outcome === 'info' && !operation.isWeakened) lines.push('may have happened, then or later');
+  if (outcome === 'info' && !operation.isWeakened)
+    lines.push('outcome unknown: may have taken effect at any time after its invocation');
   if (operation.isWeakened) {
     lines.push('completed, but is treated here as having an unknown outcome');
   }

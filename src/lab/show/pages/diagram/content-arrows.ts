@@ -22,7 +22,7 @@ interface HeldMessages {
   readonly messages: readonly NodeMessage[];
 }
 
-/** Arrows with the same contents: those in flight, and the last that has arrived. */
+/** The arrows of identical messages: those still in flight, and the one that arrived most recently. */
 interface EqualArrows {
   readonly inFlight: Arrow[];
   arrived: Arrow | null;

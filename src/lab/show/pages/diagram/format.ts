@@ -55,7 +55,7 @@ export type Fate = (typeof fates)[number];
 /** A table of the message bodies that have the same type and the same fields, with one column per field. */
 export interface Shape {
   readonly type: string;
-  /** Paths to the fields: `["result","kind"]`. */
+  /** The path of each field, such as `["result","kind"]`. */
   readonly fields: readonly (readonly string[])[];
   /** For each field: true if its column holds the numbers themselves, false if it holds indexes into `values`. */
   readonly areNumbers: readonly boolean[];

@@ -11,7 +11,7 @@ export const pollIntervalMs = 200;
 export const maxLatencyMs = 500;
 export const maxValueLength = 64;
 
-/** The key that the suggested experiments use. The background workload numbers its keys from 0 and stays below it. */
+/** The key that the suggested experiments use. The background workload uses only lower keys, starting at 0. */
 export const defaultKey = 1000;
 
 /** A key or a value. */

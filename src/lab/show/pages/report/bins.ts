@@ -18,8 +18,8 @@ export interface Bins {
   /** Invoked operations that were eventually served, including negative replies. */
   readonly answered: readonly number[];
   /**
-   * The invoked operations that the faults certainly (`attainable`) or at least possibly (`conceivable`) allowed the
-   * cluster to serve.
+   * `attainable` counts the invoked operations that the cluster could certainly have served despite the faults.
+   * `conceivable` also counts those that it might have been able to serve.
    */
   readonly attainable: readonly number[] | null;
   readonly conceivable: readonly number[] | null;

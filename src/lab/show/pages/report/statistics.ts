@@ -1,4 +1,4 @@
-/** The statistics of a run: tiles, a table for each kind of operation, and explanations. */
+/** Renders a run's statistics: the headline figures, a table for each kind of operation, and explanations. */
 
 import { truncate } from '../../../../observe/pages/format.ts';
 import { escapeHtml } from '../../../../observe/pages/html.ts';

@@ -236,8 +236,8 @@ export class Application {
     } else if (ms !== null) {
       const lane = node === null ? -1 : model.nodes.indexOf(node);
       const roleSpan = lane < 0 ? null : model.spanAt(lane, ms);
-      // If one of the node's role spans starts exactly at the linked time, select that span: this page writes such
-      // links. Links from other pages refer only to a time.
+      // If one of the node's role spans starts exactly at the linked time, select that span, because this page links to
+      // a span by its start time. Links from other pages refer only to a time.
       const startsSpan = roleSpan !== null && Math.abs(roleSpan.fromMs - ms) < 0.001;
       if (startsSpan) this.show({ kind: 'span', span: roleSpan }, span);
       else this.show({ kind: 'moment', atMs: ms, node: lane < 0 ? null : lane }, span);
@@ -303,7 +303,7 @@ function collapseToolsOnSmallScreens(): void {
   fold();
 }
 
-/** The start time of the selected item; null if it never occurred. */
+/** The start time of the selected item, or null if the trace has no time for it. */
 export function startTimeOf(selection: Selection, { model }: Pick<Scene, 'model'>): number | null {
   switch (selection.kind) {
     case 'message':

@@ -12,7 +12,10 @@ export const maxArrows = 2600;
 /** The maximum readable number of arrows per pixel of width. Denser message groups are drawn as bars instead. */
 const arrowsPerPixel = 0.7;
 
-/** Routine messages, such as heartbeats, count this much towards the arrow limit, so they switch to bars sooner. */
+/**
+ * Each routine message, such as a heartbeat, counts as this many arrows towards the limit. Routine messages are
+ * therefore drawn as density bars sooner than others.
+ */
 const routineWeight = 1.5;
 
 /** The maximum number of messages from one packet that are drawn side by side. Further messages overlap. */

@@ -7,7 +7,7 @@ import { lostFate } from './filter.ts';
 import { groups } from './groups.ts';
 import { type Scene, xOf } from './scene.ts';
 
-/** The width of a column, in pixels. */
+/** The width of each bar in the message density plot, in pixels. */
 const columnWidth = 3;
 
 /** One category per message group, plus one for lost messages of any group. */

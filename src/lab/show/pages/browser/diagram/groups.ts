@@ -11,7 +11,7 @@ export interface Group {
   /** The shape of the arrowhead. For responses, the arrowhead is not filled. */
   readonly head: 'triangle' | 'diamond' | 'barb';
   readonly help: string;
-  /** Whether this is steady background traffic, which is aggregated into bars sooner. */
+  /** Whether this is steady background traffic, which is drawn as density bars sooner than other messages are. */
   readonly isRoutine: boolean;
   /** Whether the group's messages are hidden until the user enables them in the legend. */
   readonly isHiddenByDefault?: boolean;

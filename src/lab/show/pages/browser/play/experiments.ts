@@ -85,7 +85,7 @@ const experiments: { readonly [title: string]: readonly Step[] } = {
         'The follower misses committed entries. Without pre-vote, its term grows with each failed election. Wait a few seconds.',
     },
     {
-      label: 'Reconnect it, and isolate the leader',
+      label: 'Reconnect the follower, and isolate the leader',
       waitsFor: 'the reply',
       actions: ({ follower, leader }) => [
         { kind: 'reconnect', node: follower },

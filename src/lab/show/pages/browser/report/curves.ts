@@ -35,8 +35,8 @@ export function availabilityPlot({ bins, faults }: ReportData): BinsPlot {
     attainable === null || conceivable === null
       ? []
       : [
-          // The first area shows the requests that the faults certainly allowed the cluster to serve. The second area
-          // adds the uncertain cases.
+          // The first area shows the requests that the cluster could certainly have served despite the faults. The
+          // second area adds those that it might have been able to serve.
           {
             colour: 'missed',
             low: perInvocation(zeros(bins), bins),

@@ -5,7 +5,7 @@
 
 import type { Script } from 'node:vm';
 
-// An `import` would also load the lazy exports of these modules.
+// Use `getBuiltinModule`, because an `import` would also load the exports that these modules normally load on demand.
 const { readFileSync, writeFileSync } = process.getBuiltinModule('node:fs');
 const { fileURLToPath } = process.getBuiltinModule('node:url');
 const vm = process.getBuiltinModule('node:vm');

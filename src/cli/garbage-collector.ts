@@ -45,10 +45,10 @@ const pollIntervalMs = 20;
 /**
  * Limits two sources of memory overhead that Node.js offers no run-time setting for:
  *
- * - The young generation grows to 32 MiB or more, unless V8 sees a limit on the process's own cgroup. It does
- *   not see `--memory-bytes` or a parent group. In a container of up to 512 MiB, it stays at 2 to 7 MiB by itself,
- *   and more garbage reaches the old generation instead.
- * - Whatever the limit, 64 MiB of dead buffers pile up.
+ * - The young generation grows to 32 MiB or more, unless the process's own cgroup has a memory limit. V8 is unaware of
+ *   `--memory-bytes` and of limits on parent cgroups. In a container of up to 512 MiB, V8 keeps the young generation at
+ *   2 to 7 MiB, and more garbage reaches the old generation instead.
+ * - Regardless of the memory limit, 64 MiB of unreachable buffers accumulate before V8 frees them.
  */
 function limitUncollectedGarbage(budgetBytes: number): void {
   setFlagsFromString('--expose-gc');

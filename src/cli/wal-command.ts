@@ -82,7 +82,7 @@ export async function walCommand(args: readonly string[]): Promise<number> {
   }
 }
 
-/** Reports corruption that ends the examination, such as an unreadable file. */
+/** Reports corruption that makes further examination impossible, such as an unreadable file. */
 function printUnreadable(damage: FileDamage, args: readonly string[]): number {
   const finding = {
     problem: 'damaged',

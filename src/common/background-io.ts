@@ -31,7 +31,7 @@ export const volumeLane = (id: number): Lane => ({ slots: [0, 1], id });
 /**
  * Allocates the shared memory that tracks the three thread pool slots. Each slot has a 64-bit cell, which is 0 if the
  * slot is free. Otherwise the upper 32 bits identify the owning thread, and the lower 32 bits hold the lane ID. The
- * last two cells are named in `cell`.
+ * two remaining cells hold shared scheduler state, and the constant `cell` gives their indexes.
  */
 export const newCells = (): BigUint64Array => new BigUint64Array(new SharedArrayBuffer(5 * 8));
 const cell = { hasWorkers: 3, lastWaiter: 4 } as const;
@@ -69,7 +69,7 @@ export class BackgroundIo {
     } finally {
       Atomics.store(this.#cells, slot, 0n);
       const waiter = Atomics.exchange(this.#cells, cell.lastWaiter, 0n);
-      // Yield to a waiting thread. Otherwise a busy thread would retake its slot before the other one polls.
+      // Let a waiting thread go first. Otherwise this thread would retake the freed slot before the waiting one polls.
       this.#isYielding ||= waiter !== 0n && waiter !== this.#threadTag;
       if (this.#isYielding) this.#pollAfter(2 * pollMs);
       else this.#admit();

@@ -37,7 +37,7 @@ export const groupingPhase: Phase = new Phase();
 /** Phase 2: the replica executes its effects. */
 export const effectsPhase: Phase = new Phase();
 
-/** Writes to sockets and files. This phase runs before phase 2, which may be slow, and again after it. */
+/** Writes to sockets and files. This phase runs twice: before `effectsPhase`, which may be slow, and after it. */
 export const writePhase: Phase = new Phase();
 
 let isDue = false;

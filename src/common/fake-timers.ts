@@ -42,7 +42,7 @@ export class FakeTimers {
   readonly #clear: typeof clearTimeout;
   readonly #pending = new Set<{ readonly dueMs: number; readonly run: Action }>();
   #nextPoll: NodeJS.Timeout | null = null;
-  /** The last reading of the fake clock, and the real time for which it has not changed. */
+  /** The last reading of the fake clock, and how long (in real time) that reading has stayed the same. */
   #fakeMs = 0;
   #stalledMs = 0;
   #nowMs = 0;
@@ -104,7 +104,7 @@ export class FakeTimers {
     const isIgnored = this.#fakeMs === 0 && this.#stalledMs > graceMs;
     if (isIgnored || fakeTimers() !== this) this.#nowMs += pollMs;
     else if (this.#stalledMs === warnAfterMs) warnOfStall();
-    // While the test is advancing the clock, it alone determines the order of timers.
+    // The test is still advancing the fake clock, so run no timers here: the fake clock alone determines their order.
     else if (this.#stalledMs === pollMs) return;
     const due = [...this.#pending].filter(({ dueMs }) => dueMs <= this.#nowMs);
     for (const { run } of due.sort((a, b) => a.dueMs - b.dueMs)) run();

@@ -103,7 +103,8 @@ async function resolveDirectly(host: string): Promise<string[]> {
     const isAbsent = answers.every(
       (it) => it.status === 'rejected' && [dns.NOTFOUND, dns.NODATA].includes(it.reason.code),
     );
-    // Try the next search domain only if the name does not exist. After a timeout, it could yield a different host.
+    // Try the next search domain only if the name does not exist. After a timeout the name may exist, and the next
+    // domain could resolve to a different host.
     if (!isAbsent) return answers.flatMap((it) => (it.status === 'fulfilled' ? it.value : []));
   }
   return [];

@@ -15,7 +15,7 @@ export interface SettingMention {
   readonly name: string;
   /** The flag's value. True enables a boolean flag, and null mentions the flag without a value. */
   readonly value: string | true | null;
-  /** Whether a word such as "its" or "the same" comes before the name. */
+  /** Whether the message already has a determiner, such as "its" or "the same", before the setting's name. */
   readonly hasDeterminer: boolean;
 }
 

@@ -1,6 +1,6 @@
 /**
- * Measures the time for which the machine is suspended. On Linux, the monotonic clock and all timers stop meanwhile,
- * but leases expire on other machines.
+ * Measures how long the machine has been suspended. On Linux, the monotonic clock and all timers stop during a suspend,
+ * while other machines keep running and let leases expire.
  */
 
 import { fakeTimers } from './fake-timers.ts';
@@ -11,7 +11,7 @@ import { after } from './timers.ts';
 /** The resolution of the uptime on Linux. */
 const minJumpMs = 10;
 
-/** How far the time of day and the uptime are ahead of the monotonic clock. */
+/** The offsets of the wall clock (latest reading) and the system uptime (first reading) from the monotonic clock. */
 let lastDateLeadMs = Number.NEGATIVE_INFINITY;
 let firstUptimeLeadMs: number | undefined;
 let totalMs = 0;
@@ -31,7 +31,7 @@ export function suspendedMs(): number {
     firstUptimeLeadMs ??= uptimeLeadMs;
     totalMs = Math.max(totalMs, uptimeLeadMs - firstUptimeLeadMs);
   } catch {
-    // A sandbox may hide the uptime.
+    // Ignore the error, because the uptime may be unavailable in a sandbox.
   }
   return totalMs;
 }

@@ -125,7 +125,7 @@ function decode(bytes: Buffer, path: string): string {
       return new TextDecoder(encoding, { fatal: true }).decode(bytes);
     } catch {
       throw new TextFileError(
-        `${path} starts as ${encoding.toUpperCase()}, but is not valid in that encoding`,
+        `${path} appears to be ${encoding.toUpperCase()}, but is not valid in that encoding`,
       );
     }
   }

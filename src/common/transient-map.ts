@@ -62,5 +62,5 @@ export class TransientMap<Key, Value> {
   }
 }
 
-/** The Map is replaced after this many deletions plus its size, which amortizes the cost of copying. */
+/** The Map is replaced after `minDeletions + map.size` deletions, which amortizes the cost of copying it. */
 const minDeletions = 1000;

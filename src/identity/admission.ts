@@ -27,7 +27,7 @@ import {
   vacantBinding,
 } from './record.ts';
 
-/** How long a member must have been silent before another directory replaces it, in milliseconds. */
+/** How long a member must have been silent before a node with a new data directory replaces it, in milliseconds. */
 const minSilenceMs = 5000;
 
 /**
@@ -93,7 +93,8 @@ export function releasedBindings(record: ClusterRecord, core: RaftView): Binding
   return (
     record.bindings
       .filter(({ node, directory }) => directory !== null && !memberships.some(hasMember(node)))
-      // Skip bindings beyond this node's commit index: a deposed leader would mistake newer members for removed ones.
+      // Skip bindings made after this node's commit index. Otherwise a deposed leader, whose log lacks the newer
+      // members, would treat them as removed.
       .filter(({ node, since }) => node !== core.id && since.index <= core.commitIndex)
       .map(({ node, generation }) => ({
         ...vacantBinding(node),

@@ -21,8 +21,8 @@ export interface Pledge {
 export interface InitialMembers {
   readonly nodes: readonly string[];
   /**
-   * Whether the cluster is already running, and gets its ID after an upgrade. All members must then take part, because
-   * a cluster with an ID rejects members that still run 0.2.0.
+   * Whether an existing cluster is choosing its first ID after an upgrade from version 0.2.0. All members must then
+   * take part, because a cluster with an ID rejects members that still run 0.2.0.
    */
   readonly isUpgrade: boolean;
 }
@@ -51,7 +51,8 @@ export function nextPledge(
   others: BootstrapPeers,
 ): Pledge | null {
   if (pledge !== null && !isWithdrawn(pledge, initialMembers, others)) return pledge;
-  // A proposer that crashes blocks its supporters, so pledge only when enough members are connected to succeed.
+  // If a proposer crashes, the nodes that pledged to it are stuck. So pledge only when enough members are connected
+  // for the bootstrap to succeed.
   if (others.length + 1 < requiredMembers(initialMembers)) return null;
   for (const [name, { proposal, directory }] of others) {
     if (name < node && proposal !== null) return { proposal, directory };

@@ -39,7 +39,7 @@ export interface PeerView {
   readonly hasWaited: boolean;
 }
 
-/** Bounds memory use, because anyone who can reach the port can connect under arbitrary names. */
+/** The maximum number of peers to remember. Anyone who can reach the port can connect under arbitrary names. */
 const maxRememberedPeers = 64;
 
 const clustersIn = (handshakes: PeerHandshakes): ClusterRecord[] =>

@@ -44,7 +44,7 @@ export interface GuardOptions {
   readonly isRestoreNew: boolean;
   /** The role in which the node rejoins after data loss. If null, it waits for an operator. */
   readonly rejoinsAs: RejoinRole | null;
-  /** Whether the OS chose this node's port, in which case members of a previous cluster cannot dial it. */
+  /** Whether the OS chose this node's port, so that the node's former peers, if any, do not know its address. */
   readonly hasRandomPort?: boolean;
   /** Called when the admission status or the set of member names changes. */
   readonly onChange: (admissionStatus: Standing) => void;
@@ -270,7 +270,7 @@ export class Guard implements Gate {
     if (!this.#isRunning || core.role.kind === 'leader') return false;
     const { tracker, saver } = this.#loadedComponents;
     if (tracker.isCatchingUp(core)) return true;
-    // A node that needs other votes cannot be elected anyway while its connections are blocked.
+    // Only a sole voter must be held back: any other node cannot get votes while its connections are blocked.
     if (!isSoleVoter(core)) return false;
     return !this.#hasStartupDelayPassed(true) || !tracker.mayParticipate(core, saver.saved);
   };
@@ -353,7 +353,7 @@ export class Guard implements Gate {
     for (const checkpoint of this.#checkpoints) {
       const { peer, connection, peerHandshake, lastSent, isOpen: wasOpen } = checkpoint;
       if (peerHandshake === undefined) continue;
-      // High-water marks need to be sent on only one of the two connections to a peer.
+      // Each peer has an inbound and an outbound connection. Send high-water marks only on the outbound one.
       const hasMarks = isTick && connection.isOutgoing && lastSent?.text !== current.text;
       if (peerHandshake !== null && (hasMarks || lastSent?.version !== current.version)) {
         checkpoint.lastSent = current;

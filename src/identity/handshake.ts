@@ -8,11 +8,11 @@ import type { Binding, ClusterRecord, Position } from './record.ts';
 export type RejoinRole = 'voter' | 'learner';
 
 /**
- * What a directory holds before it belongs to a cluster with an identity:
+ * What a data directory holds before it belongs to a cluster that has a cluster ID:
  *
  * - `empty`: nothing, so it may be new or wiped;
  * - `restored`: a backup, from which a new cluster will start;
- * - `unidentified`: the log of a cluster that runs without an identity, as under 0.2.0.
+ * - `unidentified`: the log of a cluster that has no cluster ID, such as one created by version 0.2.0.
  */
 export type Contents = 'empty' | 'restored' | 'unidentified';
 
@@ -20,7 +20,7 @@ export type Contents = 'empty' | 'restored' | 'unidentified';
 export interface FileHealth {
   /** Describes the corruption that the node has found in its files. */
   readonly damage: string | null;
-  /** Whether the node's disk fails to read a file. False before 0.5.0. */
+  /** Whether reading a file from the node's disk fails. Versions before 0.5.0 do not report this, so it is false. */
   readonly isUnreadable: boolean;
   /**
    * The current voters, sent for the benefit of a corrupt peer that cannot read the membership from its own log. Empty
@@ -29,7 +29,7 @@ export interface FileHealth {
   readonly voters: readonly string[];
   /** Whether the node is requesting approval to quarantine its files. */
   readonly isPetitioning: boolean;
-  /** The run IDs of the repair requests for which the node has verified all its files. Null before 0.4.0. */
+  /** The run IDs of the repair requests for which the node has verified all its files. Null before version 0.4.0. */
   readonly checked: readonly string[] | null;
   /** The run IDs of the repair requests that the node approves as leader. */
   readonly consents: readonly string[];
@@ -62,7 +62,7 @@ export interface Handshake extends FileHealth {
   readonly rejoinsAs: RejoinRole | null;
 }
 
-/** The latest handshake of each connected peer; null for a peer that sends none, as before 0.3.0. */
+/** The latest handshake of each connected peer; null for a peer that sends none, as versions before 0.3.0 do. */
 export type PeerHandshakes = ReadonlyMap<string, Handshake | null>;
 
 export const runsWithoutIdentity = (handshake: Handshake | null): boolean =>

@@ -18,7 +18,7 @@ type Terms = readonly TermRecord[];
 
 const maxTerms = 32;
 
-/** Describes why two histories are not the same, or returns null. */
+/** Compares two members' summaries of recent terms. Describes how their histories have forked, or returns null. */
 export function describeFork(local: Terms, other: Terms): string | null {
   for (const a of local) {
     for (const b of other) {

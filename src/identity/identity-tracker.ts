@@ -182,7 +182,7 @@ export class IdentityTracker {
     return clusterMismatch(this.#self, peer, handshake);
   }
 
-  /** Merges the handshake of a peer that has passed `clusterMismatch`. Returns a reason to reject it, or null. */
+  /** Merges the handshake of a peer that `clusterMismatch` accepted. Returns a reason to reject the peer, or null. */
   recordHandshake(peer: string, handshake: Handshake | null, core: RaftView | null): string | null {
     const { cluster } = this.state;
     if (cluster === null) this.#joiner.recordHandshake(peer, handshake);
@@ -211,7 +211,7 @@ export class IdentityTracker {
     this.#setCluster(withMark(cluster, this.#node, zeroPosition));
   }
 
-  /** Performs any pending step: bootstrap, claiming, admitting or releasing a name, or requesting to rejoin. */
+  /** Performs any pending step: bootstraps the cluster; claims, admits or releases a name; or asks to rejoin. */
   advance(view: PeerView, saved: GuardState): void {
     const { handshakes, core } = view;
     if (this.state.cluster === null) {
@@ -231,8 +231,8 @@ export class IdentityTracker {
         : [];
     this.#setCluster(withBindings(cluster, [...newClaims(cluster, core, handshakes), ...decided]));
     if (!isRejoining || core.commitIndex < (this.#takeover?.index ?? 0)) return;
-    // Rejoining ends only after the joint configuration, in which the old voters still need a majority without this
-    // node.
+    // The node counts as rejoining until the cluster has left the joint configuration. Until then, a quorum still
+    // requires a majority of the old voters, and this node is not one of them.
     const committed = committedMembership(core);
     if (
       role === null ||

@@ -40,8 +40,8 @@ export function localPosition(core: RaftView): Position {
 }
 
 /**
- * The position that a node must never lose: its durable term, and the last durable entry that cannot be truncated in
- * that term.
+ * Returns the term and log index that a node must still have after any restart: its durable term, and the index of the
+ * last durable entry that cannot be truncated in that term.
  */
 export function durablePosition({
   durability,

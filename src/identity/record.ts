@@ -21,7 +21,7 @@ export const isBefore = (a: Position, b: Position): boolean =>
 export const maxPosition = (a: Position, b: Position): Position => (isBefore(a, b) ? b : a);
 
 /**
- * Binds a name to a directory. Within a generation, a binding only moves to the right:
+ * Binds a member name to a data directory. A binding passes through these states in order, and never goes back:
  *
  * ```
  *   vacant  ->  claimed  ->  admitted  ->  vacant, in the next generation
@@ -37,7 +37,7 @@ export interface Binding {
   readonly directory: string | null;
   /** Whether the directory's votes and acknowledgements count. */
   readonly isAdmitted: boolean;
-  /** The last committed entry when the name was claimed or released. */
+  /** The position of the last committed entry at the time when the name was claimed or released. */
   readonly since: Position;
   /**
    * The high-water mark: the latest term that the member is known to have persisted, and the last log index that it is

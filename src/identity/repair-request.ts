@@ -69,7 +69,7 @@ const tickMs = 250;
  */
 const idleTimeoutMs = 30_000;
 
-/** How long a node that only reports its corruption waits for its peers to connect. */
+/** How long to wait for the peers to connect, if the node reports its corruption without requesting repair. */
 const reportTimeoutMs = 1000;
 
 export class RepairRequest implements Gate {

@@ -39,8 +39,8 @@ export async function examineState(disk: Disk): Promise<GuardState | Damage> {
   const { format: fileFormat = 0, state, checksum } = file;
   const hasValidChecksum = state !== undefined && checksum === checksumOf(state);
   if (hasValidChecksum && fileFormat === format) return state;
-  // Future formats must include the format version in the checksum. Otherwise this check mistakes their version number
-  // for a corrupted digit.
+  // Future formats must include the format version in the checksum. Otherwise a file in a newer format would have a
+  // valid checksum here, and would be reported as corrupt.
   if (hasValidChecksum) return { ...damage, what: 'its format version is corrupt' };
   if (!(fileFormat > format)) return { ...damage, what: 'its checksum is wrong' };
   const what = `unsupported format ${fileFormat}: this version only supports formats up to ${format}`;

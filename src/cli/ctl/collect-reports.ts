@@ -29,8 +29,8 @@ import { explanationOf, type Session } from './session.ts';
 export interface Failure {
   readonly endpoint: string;
   /**
-   * `silent`: no member responds. `waiting`: a member is running, but has not authenticated the user. `refused`: any
-   * other error.
+   * `silent`: nothing responds at the endpoint. `waiting`: a member is running, but has not authenticated the user.
+   * `refused`: any other error.
    */
   readonly kind: 'silent' | 'waiting' | 'refused';
   readonly reason: string;

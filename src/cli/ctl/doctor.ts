@@ -29,7 +29,10 @@ interface Result extends Pick<Diagnosis, 'summary' | 'members' | 'links' | 'find
 /** How long to wait for a leader election to finish before querying the members again, in milliseconds. */
 const electionWaitMs = 1000;
 
-/** On high-latency links an election also takes this many round trips: for the timeout, the pre-vote and the vote. */
+/**
+ * The number of round trips added to the wait for an election, which matters on high-latency links. They cover the
+ * election timeout, the pre-vote and the vote.
+ */
 const electionRoundTrips = 6;
 
 export const doctorCommand: CtlCommand = {

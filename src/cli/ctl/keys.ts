@@ -46,7 +46,7 @@ export const keyCommands: readonly CtlCommand[] = [
     name: 'put',
     usage: 'KEY [VALUE]',
     flags: [],
-    description: 'store a value, from stdin if none is given',
+    description: 'store a value (read from stdin if omitted)',
     async run({ store }, [key = '', value], flags) {
       const revision = await store.put(
         key,

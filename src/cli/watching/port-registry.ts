@@ -33,7 +33,9 @@ export class PortRegistry {
       mkdirSync(dirname(file), { recursive: true });
       writeFileSync(file, String(port));
     } catch (error) {
-      this.#node.log(`metrics: the other nodes cannot look up this port: ${messageOf(error)}`);
+      this.#node.log(
+        `metrics: cannot publish the HTTP port of this node to the other nodes: ${messageOf(error)}`,
+      );
     }
   }
 

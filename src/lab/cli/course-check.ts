@@ -100,7 +100,9 @@ class CourseCheck {
       const cause = await this.#findPreVoteCause(stage, failure);
       if (cause === null) this.#explain(stage, failure, passed);
       else {
-        print(`Your pre-votes break a rule of stage ${preVote.number}, which may be the cause:`);
+        print(
+          `Your pre-vote implementation breaks a rule of stage ${preVote.number}, which may be the cause:`,
+        );
         this.#explain(preVote, cause, passed);
       }
       return false;

@@ -135,7 +135,7 @@ async function explain(
   const report = await explainFailure(drawPlan(seed, changes), run);
   const { command, script, trace, runs, scriptRuns } = report;
   print(
-    `${runs} runs, ${scriptRuns} script runs. To reproduce the shrunk failure:\n\n${command}\n`,
+    `Shrinking took ${runs} simulation runs and ${scriptRuns} scenario script runs. To reproduce the shrunk failure:\n\n${command}\n`,
   );
   print(trace);
   if (script === null) return;

@@ -155,7 +155,10 @@ class Progress {
   }
 }
 
-/** For each mode (situation of interest) or checker exemption: how often it occurred, and in how many runs. */
+/**
+ * Counts how often something occurred, and in how many runs. The names are either modes (situations that the
+ * simulation is meant to reach) or checker exemptions.
+ */
 type Counts<Name> = ReadonlyMap<Name, { times: number; runs: number }>;
 
 const zeroCounts = <Name>(names: readonly Name[]): Counts<Name> =>

@@ -186,7 +186,9 @@ export function parseTestFlags(
   const { values, positionals } = parseOwnFlags(ownArgs);
   if (positionals.length > 0) {
     const words = positionals.join(' ');
-    print(`passed to the node program, because flags begin with two hyphens: ${words}`);
+    print(
+      `these arguments do not begin with "--", so they are passed to the node program: ${words}`,
+    );
   }
   const nodes = parseNodes(values['node-count'], values.nodes);
   if (values['isolate-leader'] && nodes.length < 3) {
@@ -282,7 +284,7 @@ function parseBin(bin: string | undefined): string {
   const command = splitCommandLine(bin);
   if (command !== null) {
     throw new UsageError(
-      `--bin takes a program without arguments. They come last, after "--": --bin ${shellQuote(command.program)} -- ${command.args}\n` +
+      `--bin takes a program without arguments. Put its arguments last, after "--": --bin ${shellQuote(command.program)} -- ${command.args}\n` +
         'Nodes run in the temporary directory, so paths in their arguments must be absolute.',
     );
   }

@@ -72,9 +72,9 @@ export type KeyResult =
     });
 
 /**
- * Why a key is not linearizable. `operation` is the first to complete such that the history up to
- * its completion is not linearizable. (In this part of the history, operations that have not
- * completed yet may have happened, except those that fail later.)
+ * Why a key is not linearizable. The shortest non-linearizable prefix of its history ends with the completion of
+ * `operation`. Operations still in flight at that point may or may not have taken effect, except that those which fail
+ * later never take effect.
  */
 export interface Counterexample {
   /** The first operation whose result fits no linearization. */

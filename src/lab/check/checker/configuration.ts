@@ -40,7 +40,7 @@ export interface Configuration {
    * counts.
    */
   readonly cost: number;
-  /** Whether no operation depends on the most recently linearized one yet, so that it could have been omitted. */
+  /** Whether the most recently linearized operation could have been omitted, because nothing depends on it yet. */
   readonly idle: boolean;
   readonly trail: Trail | undefined;
 }

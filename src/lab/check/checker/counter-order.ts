@@ -41,8 +41,8 @@ export type CounterDisorder =
 const maxComparedReads = 16;
 
 /**
- * If more adds than this may or may not be visible to a read, its value is checked only against the minimum and maximum
- * sum.
+ * The maximum number of adds with uncertain visibility for which a read is checked exactly. With more, the read's value
+ * is checked only against the minimum and maximum sum.
  */
 const maxExactAdds = 48;
 

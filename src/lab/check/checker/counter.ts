@@ -37,7 +37,7 @@ export interface WrongSum {
   readonly acknowledged: number;
 }
 
-/** A read whose value is outside the range that the adds invoked before it completed could produce. */
+/** A read whose value is outside the range of possible sums, given the adds invoked before the read completed. */
 export interface ImpossibleValue {
   readonly read: CounterRead;
   readonly possible: Range;
@@ -86,8 +86,8 @@ export function checkCounter({ adds, reads }: CounterHistory): CounterFindings {
 }
 
 /**
- * Finds reads whose value the adds invoked so far could not produce. Skips the final reads, which are checked more
- * strictly.
+ * Finds reads whose value is outside the range of possible sums of the adds invoked so far. Skips the final reads,
+ * which are checked more strictly.
  */
 function impossibleValues({ adds, reads }: CounterHistory): ImpossibleValue[] {
   const possibleAdds = adds.filter(({ outcome }) => outcome !== 'fail');

@@ -35,7 +35,7 @@ const maxTries = 100_000;
  * Enumerates all orders of a non-linearizable history, each up to the point where it fails, longest first. Returns null
  * if there are too many.
  *
- * @param rules the other rules under which the history was checked
+ * @param rules the register rules, apart from `strict`, under which the history was checked
  */
 export function deadEndsOf(
   operations: readonly Operation[],
@@ -66,7 +66,7 @@ export function deadEndsOf(
       stuck,
     });
   };
-  /** Whether an order ends in an indeterminate operation. Such a dead end is reported only without that operation. */
+  /** Whether an order ends in an indeterminate operation. If so, only the order without it is reported. */
   const endsInPending = (order: readonly Step[]): boolean => {
     const last = order.at(-1);
     return last !== undefined && isPending(last);

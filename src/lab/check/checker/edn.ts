@@ -191,7 +191,7 @@ class EdnReader {
     }
   }
 
-  /** Reads the next form; undefined if it is a discarded form. */
+  /** Reads the next form. Returns undefined if the form is commented out with the discard marker `#_`. */
   private form(depth: number): Edn | undefined {
     const { at } = this;
     const first = this.text.charAt(at);
@@ -214,7 +214,7 @@ class EdnReader {
     }
   }
 
-  /** Reads the next form that is not discarded. */
+  /** Reads the next form, skipping any that are commented out with the discard marker `#_`. */
   private required(what: string, at: number, depth: number): Edn {
     if (depth > maxDepth) throw new EdnError(at, `nested deeper than ${maxDepth}`);
     for (;;) {

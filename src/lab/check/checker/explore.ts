@@ -134,7 +134,7 @@ export class Exploration {
     }
   }
 
-  /** Tries to append the completing read or cas to the linearization, after any in-flight updates that it needs. */
+  /** Tries to append the completing read or cas to the linearization, preceded by any in-flight updates it needs. */
   private appendCompleting(start: Configuration): void {
     const { bit } = this.completing;
     const writes = this.writesTowardsGoal();
@@ -181,8 +181,8 @@ export class Exploration {
     const seen = new Frontier();
     seen.add(start);
     for (const it of reached) {
-      // When appending, stop once the completing operation is linearized. The others are linearized when they are
-      // needed.
+      // When appending, end the chain once the completing operation is linearized. The other in-flight operations are
+      // linearized later, when a completion needs them.
       if (open && step.kind !== 'write' && (it.done & bit) !== 0n) continue;
       for (const group of this.inFlight.cas) {
         if (!this.admits(group, it.state)) continue;
@@ -311,7 +311,8 @@ function firstUnused(
 }
 
 /**
- * From a group of cas operations with the same effect, returns the one or two to try. The others can never do better.
+ * From a group of cas operations with the same effect, returns the one or two worth trying. Trying the others could not
+ * reveal any further linearization.
  */
 function casCandidates(
   group: Group,

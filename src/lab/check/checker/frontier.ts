@@ -37,8 +37,8 @@ export class Frontier {
 class StateBucket {
   readonly all: Configuration[] = [];
   /**
-   * The low bits of `done` and `spent` for the first `maxComparisons` configurations. In-flight steps use low bits, so
-   * these rule out most pairs much faster than a bigint comparison.
+   * The low bits of `done` and `spent` for the first `maxComparisons` configurations. In-flight operations mostly use
+   * low bits, so comparing these numbers rules out dominance for most pairs, much faster than comparing bigints.
    */
   readonly #done: number[] = [];
   readonly #spent: number[] = [];

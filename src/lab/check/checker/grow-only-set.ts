@@ -59,7 +59,7 @@ export interface StaleElement {
   readonly lastWithout: SetRead;
 }
 
-/** An element that was read, although no add can explain it. */
+/** An element that a read returned, although no add operation could have put it into the set by then. */
 export interface UnexpectedElement {
   readonly element: string;
   /** `failed`: all adds of the element definitely failed. `early`: the first add was invoked after the read. */

@@ -91,8 +91,8 @@ export class InFlight {
   }
 
   /**
-   * Returns the lowest history position that is preceded by the same in-flight invocations as `rank`. This makes
-   * equivalent search states compare as equal.
+   * Rounds the history position `rank` down to just after the last earlier invocation of an in-flight operation, or to
+   * 0 if there is none. This makes equivalent search states compare as equal.
    */
   normalizeRank(rank: number): number {
     let min = 0;

@@ -56,7 +56,7 @@ export function historyOfOps(events: Iterable<EdnEvent>, clients: Clients): Hist
   const pairing = new Pairing();
   for (const op of ops) {
     if (hasKeyFields && op.type === 'invoke' && op.key === undefined) {
-      throw new MalformedHistory(op.line, 'the event has no :key, which other events have');
+      throw new MalformedHistory(op.line, 'the event has no :key, although other events have one');
     }
     const [key, value] = keyed && !hasKeyFields ? tupleOf(op) : [op.key, op.value];
     pairing.add({

@@ -227,7 +227,7 @@ function isDigit(unit: number): boolean {
   return unit >= code.zero && unit <= code.nine;
 }
 
-/** Whether this character continues an integer with a fraction or an exponent. */
+/** Whether this character starts the fraction or the exponent of a number. */
 function continuesNumber(unit: number): boolean {
   return unit === code.point || unit === code.smallE || unit === code.largeE;
 }

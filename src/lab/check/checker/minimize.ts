@@ -242,8 +242,8 @@ function isObserved(it: Operation, rest: readonly Operation[]): boolean {
 }
 
 /**
- * Returns the operations that a completed operation may depend on, directly or through indeterminate ones. All other
- * indeterminate operations are observed at most by each other, so they can be removed.
+ * Returns the operations that a completed operation may depend on, directly or through indeterminate ones. No completed
+ * operation can observe the remaining indeterminate operations, so those can be removed.
  */
 function relevantUpdates(operations: readonly Operation[]): ReadonlySet<Operation> {
   const found = new Set<Operation>();
@@ -259,7 +259,10 @@ function relevantUpdates(operations: readonly Operation[]): ReadonlySet<Operatio
   return found;
 }
 
-/** Returns the history from `write` on: the write, concurrent updates as indeterminate, and all later operations. */
+/**
+ * Returns the part of the history that starts at `write`: the write itself, the updates concurrent with it (marked as
+ * indeterminate), and all later operations.
+ */
 function suffixFrom(write: Operation, operations: readonly Operation[]): readonly Operation[] {
   const from = write.invoked.rank;
   const to = write.completed?.rank ?? 0;

@@ -79,7 +79,7 @@ export function registerOf(operations: readonly Operation[], rules: RegisterRule
 /** The register values that an operation requires in order to produce its result. */
 type Precondition = Pick<Step, 'sees' | 'admits'>;
 
-/** A write works with any current value. */
+/** The precondition of a write, which succeeds regardless of the register's current value. */
 const noPrecondition: Precondition = { sees: [], admits: () => true };
 
 /** Assigns small integer IDs to a register's values and to the effects of its steps. */

@@ -144,7 +144,7 @@ function leaderCommitOf(message: MessageView): number {
     case 'heartbeatRequest':
     case 'commitHint':
       return message.commitIndex;
-    // A read index is always committed.
+    // The leader returns only committed indexes as read indexes, so a read index also announces a commit index.
     case 'readIndexResponse':
       return message.index ?? 0;
     case 'snapshotRequest':

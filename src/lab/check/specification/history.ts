@@ -122,7 +122,12 @@ export class History {
 
   /** State machine safety: all nodes have the same committed entry at each index. (Figure 3) */
   checkCommitted(node: string, log: Log, from: number, to: number): void {
-    assertRule(to <= this.committedIndex, node, 'an entry is committed first by a leader', to);
+    assertRule(
+      to <= this.committedIndex,
+      node,
+      'a node commits only entries that a leader has committed',
+      to,
+    );
     for (let index = Math.max(from, log.baseIndex); index <= to; index++) {
       const term = this.#committed[index];
       const isSame = term === unknownTerm || term === log.termAt(index);

@@ -192,7 +192,7 @@ function checkFollowerResponse(
   assertRule(
     round <= lastReceivedRound,
     id,
-    'a response echoes only a round that was received',
+    'a follower echoes only a heartbeat round that it has received',
     round,
     lastReceivedRound,
   );

@@ -36,7 +36,8 @@ export function checkRejection(
   proposals.delete(requestId);
   const { index, term } = proposed;
   const { committedIndex } = history;
-  // Terms never decrease along the log, so the entry cannot be committed after one from a later term.
+  // Terms never decrease along the log. Once an entry of a later term is committed, the proposal's entry can no longer
+  // be committed at a higher index.
   const isSuperseded = (history.committedTerm(committedIndex) ?? 0) > term;
   const isLost = index <= committedIndex ? history.committedTerm(index) !== term : isSuperseded;
   assertRule(

@@ -124,7 +124,7 @@ export class Specification {
     assertRule(
       isFresh,
       name,
-      'a node starts with commit and applied indexes within its snapshot',
+      'at startup, the commit and applied indexes do not exceed the snapshot index',
       view.commitIndex,
       covered,
     );

@@ -24,7 +24,7 @@ export type CallResult =
       readonly revision: number;
       /** Whether the transaction's comparison succeeded, so that its writes were applied. */
       readonly succeeded: boolean;
-      /** The values read, then the value that each write replaced. */
+      /** The values that the reads returned, followed by the previous value of each written key. */
       readonly values: readonly (string | null)[];
       /** How many keys were deleted. Default: 0 */
       readonly deleted?: number;
@@ -63,7 +63,7 @@ export interface Call {
 export interface WatchRecord {
   readonly name: string;
   readonly from: number;
-  /** The revision of the progress notification, up to which the watch must have all events. */
+  /** The revision in the watch's progress notification. The watch must have received all events up to it. */
   readonly until?: number;
   readonly seen: readonly StoreEvent[];
   /** The watch's request. Default: all keys. */

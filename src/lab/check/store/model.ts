@@ -102,7 +102,7 @@ export function transact(request: TxnRequest, timeline: Timeline, revision: numb
   const pairs = new Map(before.map((pair) => [pair.key, pair]));
   const writes: Write[] = [];
   const executedOperations: RequestOp[] = [];
-  /** A response has the new revision once the transaction has written something. */
+  /** Creates a response header: with the previous revision before the first write, and the new revision after it. */
   const header = () => responseHeader.create({ revision: revision - (writes.length > 0 ? 0 : 1) });
   /** Returns the current key-value pairs in key order, including the transaction's earlier writes. */
   const state = (): Pair[] => [...pairs.values()].sort((a, b) => (a.key < b.key ? -1 : 1));

@@ -18,7 +18,7 @@ import { defaultThresholds } from '../../../store/tuning/thresholds.ts';
 import { type RevisionBounds, randomRangeRequest } from './ranges.ts';
 
 const keyCount = 256;
-/** How many of the keys most transactions use. */
+/** The size of the small key range to which most transactions are confined. */
 const usedKeys = 12;
 /** The maximum number of puts and the maximum value size in a large transaction. */
 const largeTransactionLimits = { puts: 100, valueBytes: 300 };
@@ -98,7 +98,7 @@ export function randomTransaction(
   };
   const operation = (isWriting: boolean, depth: number): RequestOp => {
     const kind = randomBelow(8);
-    // Reserve two keys for the put that each branch must have.
+    // Leave two keys unused, because the success branch and the failure branch each need one for a mandatory put.
     if (isWriting && kind < 3 && unusedKeys.length > 2) return put(randomBelow(10) === 0);
     if (isWriting && kind < 5) return deletion();
     if (kind < 7 || depth === 2) {

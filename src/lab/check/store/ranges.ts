@@ -87,7 +87,10 @@ export async function readRange(
   }
 }
 
-/** Checks a rejected read. Only compacted revisions may be rejected, or future ones in a serializable read. */
+/**
+ * Checks a rejected read. The store may reject a read only if its revision is compacted, or if it is a serializable
+ * read of a future revision.
+ */
 export function checkRejectedRange(
   request: RangeRequest,
   reason: string,

@@ -138,8 +138,8 @@ export class InferredNode {
   }
 
   /**
-   * Decides whether the log survived a restart, from the first log index that the node reveals afterwards. Zero counts
-   * as lost.
+   * Decides whether the node's log survived a restart. `lastIndex` is the log index in the node's first message that
+   * reveals one after the restart. If it is 0, the log counts as lost.
    */
   #verifyPersistence(lastIndex: number): void {
     if (this.#persistence === 'unverified') this.#persistence = lastIndex > 0 ? 'intact' : 'lost';

@@ -24,7 +24,10 @@ export class ViolationWithEvidence extends Error {
   }
 }
 
-/** The limits of a failure trace: evidence events, background events, and the latest faults, which are always kept. */
+/**
+ * A failure trace has at most `maxEvidence` events that prove the violation, and `maxBackground` faults and elections.
+ * The latest `minFaults` faults are always included.
+ */
 const maxEvidence = 16;
 const maxBackground = 20;
 const minFaults = 5;

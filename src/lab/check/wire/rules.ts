@@ -30,7 +30,7 @@ export const rules: Readonly<Record<Name, Rule>> = {
   },
   term: {
     name: 'term-never-falls',
-    text: 'After a restart, a node has at least the term in which it has voted or accepted entries.',
+    text: 'After a restart, the term of a node is not lower than any term in which it voted or accepted entries.',
     harm: 'The node follows a deposed leader, which then acknowledges writes that are later lost.',
     paper: 'Figure 2',
     guide: 'guide/08-durability.md#three-promises',
@@ -66,7 +66,7 @@ export const rules: Readonly<Record<Name, Rule>> = {
   majority: {
     name: 'committed-on-a-majority',
     text: 'An entry is committed only when a majority of the nodes has it.',
-    harm: 'A write is acknowledged, and the next leader does not have it.',
+    harm: 'An acknowledged write is missing from the log of the next leader.',
     paper: '§5.3',
     guide: 'guide/04-commitment.md#the-rule',
     hints: [

@@ -181,8 +181,8 @@ export class SafetyChecker {
   }
 
   /**
-   * Checks that an InstallSnapshot request ends at a committed entry. Only AppendEntries counts towards that entry's
-   * majority, because the entry must be committed before the snapshot is taken.
+   * Checks that an InstallSnapshot request ends at a committed entry. A majority must have received that entry through
+   * AppendEntries. Copies in snapshots do not count, because the entry must be committed before a snapshot is taken.
    */
   #checkSnapshot(recorded: RecordedMessage): void {
     const leader = this.#leadershipOf(recorded);

@@ -39,7 +39,12 @@ export function parseLine(line: string): JsonObject {
     throw violationInLine(line, jsonLines, expected, describe(line, value));
   }
   if (line.length > 2 * maxDepth && isDeeper(value, maxDepth)) {
-    throw violationInLine(line, jsonLines, expected, `JSON that is nested over ${maxDepth} deep`);
+    throw violationInLine(
+      line,
+      jsonLines,
+      expected,
+      `JSON nested more than ${maxDepth} levels deep`,
+    );
   }
   return value;
 }

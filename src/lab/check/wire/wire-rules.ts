@@ -18,7 +18,7 @@ export const keepRunning: Rule = rule('keep-running', 'the-process', {
 
 export const answerSync: Rule = rule('answer-sync', 'sync', {
   text: 'A node handles each line at once, and answers the `sync` after it with one `sync_ok`.',
-  harm: 'A node that is stuck answers no client.',
+  harm: 'A node that hangs does not respond to any client.',
   hints: [
     'Print to stderr before and after you handle a message, and run the check with --stderr.',
     'A handler must not block on a reply or a timer. Record the pending work and return, then continue when the reply or a tick arrives.',
@@ -28,7 +28,7 @@ export const answerSync: Rule = rule('answer-sync', 'sync', {
 
 export const flushOutput: Rule = rule('flush-output', 'lines', {
   text: 'A node ends each message with a newline, and flushes stdout.',
-  harm: 'The answer stays in the buffer of the node, while the client waits for it.',
+  harm: 'The response stays in the output buffer of the node, so the client never receives it.',
   hints: [
     'Most languages buffer stdout when it is a pipe, so the program works in a terminal and not here.',
     'Python: print(line, flush=True). C: fflush(stdout). Java, Go, Rust, C#: flush the buffered writer.',
@@ -55,7 +55,7 @@ export const ticksOnly: Rule = rule('time-is-a-message', 'time', {
 
 export const jsonLines: Rule = rule('one-message-a-line', 'lines', {
   text: 'Each line on stdout is one message in JSON. All other text goes to stderr.',
-  harm: 'Nobody can read the message, so it is lost. Maelstrom ends the test.',
+  harm: 'The message cannot be parsed, so it is lost. Maelstrom ends the test.',
   hints: [
     'Let one function do all writing to stdout, with the JSON library of your language.',
     'For debugging, use print(…, file=sys.stderr), console.error, log.Println or eprintln!. --stderr shows that output.',
@@ -73,7 +73,7 @@ export const messageFormat: Rule = rule('form-of-a-message', 'messages', {
 
 export const addresses: Rule = rule('src-and-dest', 'the-envelope', {
   text: 'A node uses its own ID as `src`, and a cluster member or a client as `dest`.',
-  harm: 'The message or its answer goes to the wrong place, and the client waits in vain.',
+  harm: 'The message or its response goes to the wrong recipient, and the client times out.',
   hints: [
     'Node IDs are given in `init`, and differ between runs.',
     'An answer swaps `src` and `dest` of the request.',
@@ -82,7 +82,7 @@ export const addresses: Rule = rule('src-and-dest', 'the-envelope', {
 
 export const inReplyTo: Rule = rule('in-reply-to', 'the-envelope', {
   text: 'An answer goes to the sender of the request, and has its `msg_id` as `in_reply_to`.',
-  harm: 'The client cannot tell which request is answered, and times out.',
+  harm: 'The client cannot match the response to its request, and times out.',
   hints: [
     'Keep `src` and `msg_id` of a request until you answer it.',
     'Let one function build every answer from its request.',

@@ -6,7 +6,7 @@ import type { Message, Rule } from './violation.ts';
 import { excerpt, type JsonObject, parseLine, violationInLine } from './wire-line.ts';
 import { addresses, indexFromOne, inReplyTo, messageFormat } from './wire-rules.ts';
 
-/** The JSON types of fields. An `index` is not negative, and `self` is the name of the sender. */
+/** The JSON types of fields. An `index` field must not be negative, and a `self` field must name the sender. */
 const kinds = {
   integer: 'an integer',
   index: 'an integer',

@@ -125,7 +125,9 @@ function inconclusiveReasons(
     reasons.push('No final read succeeded, so the final sum is unknown.');
   }
   if (finalReads.length > 0 && silent.length > 0) {
-    reasons.push(`No final read was answered by ${silent.join(', ')}: its sum is not known.`);
+    reasons.push(
+      `No final read was answered by ${silent.join(', ')}: the counter value there is unknown.`,
+    );
   }
   if (isDisputed) {
     const values = [...new Set(finalReads.map(({ value }) => value))].slice(0, maxDescribed);

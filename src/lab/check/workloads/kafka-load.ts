@@ -24,8 +24,8 @@ const firstAssignChance = 1 / 2;
 const maxAssigned = 8;
 
 /**
- * Limits for the final polls: keys per poll, and consecutive failures. The key count is large enough to hit a node's
- * response size limit, where it may drop messages.
+ * Limits for the final polls: keys per poll, and consecutive failures. The key limit is high enough for a response to
+ * reach a node's size limit, which is where a node may drop messages.
  */
 const maxKeysPerFinalPoll = 128;
 const maxFailures = 5;

@@ -7,9 +7,11 @@ export type TopologyName = (typeof topologyNames)[number];
 export type Topology = { readonly [node: string]: readonly string[] };
 
 /**
- * - `line`: the previous and the next node; a single node is not listed at all;
+ * Returns the neighbours of each node in the named topology:
+ *
+ * - `line`: the previous and the next node (for a single node, the result is empty);
  * - `grid`: rows of ⌈√n⌉ nodes, with the neighbours left, right, above and below;
- * - `tree2`, `tree3`, `tree4`: trees with this many children, by level; `tree` has two;
+ * - `tree2`, `tree3`, `tree4`: trees with 2, 3 or 4 children per node, filled level by level; `tree` is `tree2`;
  * - `total`: all other nodes.
  */
 export function makeTopology(name: TopologyName, nodes: readonly string[]): Topology {

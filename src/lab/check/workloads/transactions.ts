@@ -109,10 +109,10 @@ function modelsOf({ consistencyModels }: Pick<CheckContext, 'consistencyModels'>
 }
 
 /**
- * Whether the consistency models allow a node to answer a transaction without contacting a majority. Never if they
- * forbid stale reads. Only `sometimes` if writes need coordination, since a read-only transaction can still use an old
- * snapshot. This includes models in which a transaction reads its own appends, because all nodes must then agree on the
- * element's position.
+ * Whether the consistency models allow a node to answer a transaction without contacting a majority. Returns false if
+ * they forbid stale reads. Returns `sometimes` if writes need coordination, because a read-only transaction can still
+ * use an old snapshot. Appends need coordination in any model in which a transaction reads its own appends, because all
+ * nodes must then agree on the element's position.
  */
 function mayAnswerAlone(
   { writeVerb }: Pick<TransactionKind<unknown>, 'writeVerb'>,

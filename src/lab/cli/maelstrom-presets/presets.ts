@@ -38,7 +38,7 @@ const workloads: readonly Preset[] = [
     'broadcast',
     'broadcast',
     '--node-count 5 --time-limit 20 --rate 10 --nemesis partition --nemesis-interval 5',
-    'every node has every message at the end',
+    'every message eventually reaches every node',
   ),
   preset(
     'g-counter',
@@ -86,7 +86,7 @@ const highlights: readonly Preset[] = [
   linKv(
     'hard',
     '--node-count 5 --time-limit 60 --rate 100 --concurrency 4n --nemesis partition --nemesis-interval 1',
-    'partitions that hardly leave time for an election',
+    'partitions so frequent that an election barely has time to finish',
   ),
   linKv(
     'latency',
@@ -170,13 +170,13 @@ const otherWorkloadRestarts: readonly Preset[] = [
     'kafka-kill',
     'kafka',
     '--node-count 3 --time-limit 30 --rate 100 --concurrency 2n --nemesis kill --nemesis-interval 5',
-    'a Kafka-style log on nodes that are killed',
+    'a Kafka-style log, with nodes killed and restarted',
   ),
   preset(
     'txn-kill',
     'txn-list-append',
     '--node-count 3 --time-limit 30 --rate 100 --concurrency 4n --consistency-models strict-serializable --nemesis kill --nemesis-interval 5',
-    'transactions on nodes that are killed',
+    'transactions, with nodes killed and restarted',
   ),
 ];
 

@@ -19,7 +19,7 @@ export function describeOutcome(outcome: Outcome): string[] {
     ...outcome.reasons.map((reason) => `  ${reason}`),
   ];
   if (isExpectedFailure(outcome))
-    lines.push(`  as expected, and nothing else is wrong: ${totalAvailabilityNote}`);
+    lines.push(`  this failure is expected, and there is no other: ${totalAvailabilityNote}`);
   if (outcome.needsTotalAvailability && hasPassed(outcome)) {
     lines.push('  passed only because no partition isolated a node for long');
   }

@@ -79,8 +79,8 @@ export class SimulatedFile {
   }
 
   /**
-   * Fails the sync of the first `writes` writes. Some may be durable anyway. They
-   * are not retried, although readers see them until the crash. (Rebello and others, "Can
+   * Simulates a failed fsync of the first `writes` writes, some of which may become durable anyway. Later fsyncs do not
+   * retry the failed writes, although their data stays readable until the next crash. (Rebello and others, "Can
    * Applications Recover from fsync Failures?", 2020)
    */
   failSync(writes: number, survival: Survival): void {

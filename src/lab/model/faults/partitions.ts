@@ -10,7 +10,7 @@ import { shuffle } from './targets.ts';
 export const partitionShapes = ['one', 'majority', 'majorities-ring', 'minority-third'] as const;
 export type PartitionShape = (typeof partitionShapes)[number];
 
-/** Adds other partition shapes that occur in real networks: Jepsen's bridge, one-way cuts, and random cut links. */
+/** `PartitionShape`, plus more shapes seen in real networks: Jepsen's bridge, one-way cuts, and random cut links. */
 export type AnyPartitionShape = PartitionShape | 'bridge' | 'one-deaf' | 'one-mute' | 'some-links';
 
 export const allPartitionShapes: readonly AnyPartitionShape[] = [

@@ -43,7 +43,7 @@ export interface AvailabilityOptions {
   readonly nodes: readonly string[];
   /** The number of clients: one per node, or a multiple of that. Default: one per node. */
   readonly concurrency?: number;
-  /** How long clients wait. */
+  /** How long a client waits for a response before it times out. */
   readonly clientTimeoutMs: number;
   /** The mean latency between nodes. */
   readonly latencyMs: number;

@@ -27,7 +27,7 @@ export type FaultRecord =
   | {
       readonly f: 'start-partition';
       readonly value: {
-        /** A `PartitionShape` or `leader`, unless another tool chose the partition. */
+        /** A `PartitionShape` or `leader`. Partitions chosen by another tool may have other shape names. */
         readonly shape: PartitionShape | (string & {});
         /** For each receiver, the senders whose messages it does not get. */
         readonly grudge: { readonly [node: string]: readonly string[] };

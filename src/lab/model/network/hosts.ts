@@ -1,6 +1,6 @@
 /**
- * Simulated hosts whose networks behave like `TcpNetwork`, on virtual time. Each pair has a link: see wire.ts. An
- * address can be redirected to another host.
+ * Simulated hosts whose networks behave like `TcpNetwork`, on virtual time. Each pair of hosts has a link: see wire.ts.
+ * An address can be redirected to another host.
  */
 
 import { nextFraction, type Random } from '../../../raft/index.ts';

@@ -60,7 +60,7 @@ export interface Stream {
 interface Queue {
   readonly receiver: Clock;
   writes: { remainingBytes: number; readonly arrive: OnArrival }[];
-  /** When the last packet that was sent arrives. */
+  /** The arrival time of the most recently sent packet. */
   arrivalMs: number;
 }
 

@@ -45,7 +45,7 @@ const mistakes: readonly (readonly [line: string, said: RegExp])[] = [
   [`\uFEFF${line(vote)}`, /byte order mark/],
   [line(vote) + line(vote), /several messages on one line/],
   [JSON.stringify(line(vote)), /encoded twice/],
-  [`{"a":${'['.repeat(50_000)}${']'.repeat(50_000)}}`, /nested over 500/],
+  [`{"a":${'['.repeat(50_000)}${']'.repeat(50_000)}}`, /nested more than 500 levels deep/],
   [line(vote).replace('dest', 'dst'), /rename it to "dest"/],
   [line({ ...vote, type: 'request_vote_res' }), /the type "RequestVoteResult"/],
   [line({ type: 'constructor' }), /one of the types/],

@@ -33,13 +33,14 @@ export const kafkaMeaningOf: { readonly [name in KafkaAnomalyName]: string } = {
   'aborted-read': 'a poll returned a message from a failed send',
   unobserved: 'an acknowledged message was missing from the final polls',
   'poll-skip-internal': 'a single poll skipped an offset that has a message',
-  'poll-skip-external': 'the start of a poll skipped a requested offset that has a message',
+  'poll-skip-external':
+    'a poll response began too late in the log, skipping a message at or after the requested offset',
   'poll-nonmonotonic-internal': 'the offsets in a poll response did not increase',
   'poll-nonmonotonic-external': 'a poll returned messages from before the requested offset',
   'poll-gap': 'offsets of a poll were not contiguous from the requested offset',
   'send-nonmonotonic': 'a client sent twice to a key, and the second offset was not higher',
   'send-order-realtime':
-    'a message was sent after another had been acknowledged, and its offset is not higher',
+    'a message did not get a higher offset than one that was acknowledged before it was sent',
   'committed-unknown': 'an offset was listed as committed, but no client had committed it',
   'committed-backwards': 'a committed offset moved backwards',
   'stale-poll': 'a poll missed a message that was known to exist before the poll began',

@@ -6,7 +6,7 @@
  * Clients start at committed offsets and commit only what they have polled, so some client should have received it.
  *
  * *Unobserved*: no poll reached the message's offset. There is no deadline for visibility, so this is an error only if
- * a final poll from that offset or below, after the acknowledgement, returned nothing at all.
+ * a final poll began after the acknowledgement, asked for that offset or a lower one, and returned no messages at all.
  */
 
 import type { KafkaFindings } from './anomaly.ts';

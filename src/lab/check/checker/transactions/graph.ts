@@ -21,7 +21,7 @@ export const label: {
   readonly wr: number;
   /** The edge depends on real-time order. */
   readonly realTime: number;
-  /** The edge is a pure real-time edge. Includes `realTime`. */
+  /** The edge represents only real-time order, without a data dependency. This value includes the `realTime` bit. */
   readonly onlyRealTime: number;
 } = { ww: 0, rw: 1, wr: 4, realTime: 8, onlyRealTime: 16 | 8 };
 

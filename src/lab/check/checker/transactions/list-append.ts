@@ -35,9 +35,9 @@ interface KeyReads {
 }
 
 /**
- * The maximum number of never-read appends that get a dependency edge from one read; the earliest acknowledged are
- * used. Workloads append only a few values per key. Without this limit, a store whose reads are always empty would need
- * an edge for every combination of a read and an append.
+ * The maximum number of dependency edges from one read to appends that no client ever read. The appends that were
+ * acknowledged first get the edges. Workloads append only a few values per key. Without this limit, a store whose reads
+ * are always empty would need an edge for every combination of a read and an append.
  */
 const maxUnseenAppends = 16;
 
@@ -47,7 +47,8 @@ export class ListHistory {
   readonly #writers: Writers;
   readonly #keys = new Map<string, KeyReads>();
   /**
-   * The transactions with an append that was read. This proves that an indeterminate (`info`) transaction committed.
+   * The transactions that appended an element which a client later read. Such a transaction must have committed, even
+   * if its outcome is indeterminate (`info`).
    */
   readonly #seen = new Set<number>();
   /** For each key, the committed appends that its longest read lacks, in completion order. */
@@ -171,7 +172,7 @@ export class ListHistory {
     }
   }
 
-  /** Keys that a transaction read before it appended to them, and the length of each list read. */
+  /** For each key that a transaction first read and then appended to, returns the length of the list that it read. */
   #updatesOf(operations: ListTransaction['operations']): ReadonlyMap<string, number> {
     const read = new Map<string, number>();
     const updated = new Map<string, number>();

@@ -43,18 +43,18 @@ export type AnomalyName = (typeof anomalyNames)[number];
 /** The meaning of each anomaly, in one sentence. */
 export const meaningOf: { readonly [name in AnomalyName]: string } = {
   'garbage-read': 'a read saw a value that no transaction wrote',
-  'duplicate-elements': 'a read saw an element twice that was appended once',
+  'duplicate-elements': 'a read contains an element twice, although it was appended only once',
   'incompatible-order': 'two reads of a list saw its elements in incompatible orders',
   'cyclic-versions': 'the reads and writes of transactions imply a cyclic version order for a key',
   internal: 'a read contradicts earlier reads or writes of its own transaction',
   'future-read': 'a transaction saw a value that it wrote only afterwards',
   G1a: 'aborted read: a transaction saw what a failed transaction wrote',
-  'dirty-update': 'an append of a failed transaction persisted, and others appended after it',
-  G1b: 'intermediate read: a transaction saw a value that its writer replaced afterwards',
+  'dirty-update': 'a list contains an append of a failed transaction, followed by later appends',
+  G1b: 'intermediate read: a transaction saw a value that the writing transaction itself later overwrote',
   'lost-update': 'transactions read the same version of a key and each wrote the next one',
   G0: 'dirty write: a cycle of write-write dependencies',
   G1c: 'circular information flow: a cycle of write-write and write-read dependencies',
-  'G-single': 'read skew: a cycle in which one transaction did not see what another wrote',
+  'G-single': 'read skew: a cycle with exactly one anti-dependency (a read that missed a write)',
   'G-nonadjacent':
     'a cycle with several non-adjacent anti-dependencies (reads that missed a write)',
   'G2-item': 'write skew: a cycle with several anti-dependencies (reads that missed a write)',
@@ -62,7 +62,7 @@ export const meaningOf: { readonly [name in AnomalyName]: string } = {
   'G1c-process':
     "write-write and write-read dependencies contradict the order of a client's transactions",
   'G-single-process':
-    'a client went back in time: a read missed a write that must precede it, given per-client order',
+    'a stale read within a session: a read missed a write that must precede it, given per-client order',
   'G-nonadjacent-process':
     'a dependency cycle that includes per-client order and several non-adjacent reads that missed a write',
   'G2-item-process':

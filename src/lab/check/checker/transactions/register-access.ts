@@ -5,8 +5,8 @@ import type { RegisterTransaction } from './transaction.ts';
 
 /**
  * A transaction's externally visible access to one key. `read` is the value it read before writing; undefined if there
- * was no such read or the result is unknown. `reads` has all values it read except its own writes, which is a single
- * version under isolation. `written` is its last write, if any.
+ * was no such read or the result is unknown. `reads` has all values it read except its own writes; an isolated
+ * transaction has at most one such value. `written` is its last write, if any.
  */
 export interface Access {
   readonly transaction: number;

@@ -24,7 +24,7 @@ import { showVersion } from './values.ts';
 import type { UnorderedVersions } from './write-order.ts';
 import { type Writers, writersOf } from './writers.ts';
 
-/** The maximum number of rw edges from the readers of one version. Further edges would be repetitive. */
+/** The maximum number of rw edges from the readers of one version. Further edges would add little information. */
 const maxRwEdgesPerVersion = 4096;
 
 export class RegisterHistory {
@@ -147,7 +147,8 @@ export class RegisterHistory {
     const isAfterAnother = new Set(edges.flatMap((it) => (it.before === null ? [] : [it.after])));
     const pairs = new Map<string | null, number>();
     for (const { before, after, reason: order, label: orderLabel } of edges) {
-      // A successor of a written version already follows the initial state.
+      // Skip an edge from the initial state if it is implied: `after` follows a written version, which in turn follows
+      // the initial state.
       if (before === null && isAfterAnother.has(after) && order.kind === 'initial') continue;
       const later = after === null ? undefined : this.#writerOf(key, after);
       if (later === undefined) continue;

@@ -111,8 +111,8 @@ sync; this engine relies on Raft's. Most reads from a file hit the page cache.
 ${comparison(raftwright, native)}
 
 For each byte of data, the engine writes ${formatNumber(raftwright.writeAmplification, 1)} bytes to the disk, and keeps ${formatNumber(raftwright.spaceAmplification, 2)}. It blocks the event loop for at
-most ${formatNumber(raftwright.pauseMs, 1)} ms of CPU time. A new process opens it and reads a key in ${formatNumber(readyMs)} ms. When keys and cache grow tenfold
-to this size, a read from the cache takes ${cachedGrowth} times the CPU time, and a read from a file ${coldGrowth} times.
+most ${formatNumber(raftwright.pauseMs, 1)} ms of CPU time. A new process opens it and reads a key in ${formatNumber(readyMs)} ms. Compared with a tenth of the keys
+and of the cache, a read from the cache takes ${cachedGrowth} times the CPU time, and a read from a file ${coldGrowth} times.
 
 The baseline is a bare file, written in order at ${formatNumber(bare.writesPerSecond)} such entries per second. A random read of it through the
 thread pool of Node.js takes ${formatNumber(bare.readMicros)} µs. The engine can be faster, because it does quick reads in the calling thread.`;

@@ -202,8 +202,8 @@ function describe(
   );
   print(`quiet: a node uses ${formatNumber(100 * cpuUtilization(quiet))} % of a CPU`);
   return `${nodeCount} nodes with their logs on disk serve ${perSecond} operations per second, half of them reads, while another process abuses
-their metrics ports. The ratios compare the clients' latency with that during the same abuse of another server on
-the machine. They are medians of ${rounds} rounds of ${phaseSeconds} s. A scraper asks each node twice a second, and waits 1 s at most.
+their metrics ports. The ratios compare the clients' latency with a control run, in which an unrelated server on
+the machine gets the same traffic. They are medians of ${rounds} rounds of ${phaseSeconds} s. A scraper asks each node twice a second, and waits 1 s at most.
 Elections during the benchmark: ${elections}.
 
 ${summaryTable([head, ...rows], summaryColumns, print)}`;

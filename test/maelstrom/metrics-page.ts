@@ -37,7 +37,7 @@ const topics: readonly Topic[] = [
   { title: 'Peers', names: /^raft_peer_|^raft_append_rejections_total$/ },
   {
     title: 'Links',
-    note: 'Members of the store and nodes of your own program have these. Maelstrom has no links to measure.',
+    note: 'Only store members and library nodes export these, because Maelstrom nodes have no network connections.',
     names: /^raft_link_/,
   },
   {
@@ -52,7 +52,7 @@ const topics: readonly Topic[] = [
   },
   {
     title: 'Requests',
-    note: 'Every workload has these, with its own requests, such as `send`, `poll` or `txn`. The table has those of lin-kv.',
+    note: 'Every workload exports these, labelled with its own request types, such as `send`, `poll` or `txn`. The table shows lin-kv.',
     names: /^kv_(requests|request|duplicate_requests)_/,
   },
   { title: 'The key-value store', note: 'Only lin-kv has these.', names: /^kv_/ },

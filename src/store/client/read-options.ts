@@ -68,7 +68,7 @@ export function limitOf(signature: Signature, { limit }: Fields): number {
 /**
  * Sends one Range request.
  *
- * @param store a signal that is aborted if the store was restored or replaced since an earlier page of the range was read
+ * @param store a signal that is aborted if the store was restored or replaced since the range's earlier pages were read
  */
 export async function read(
   channel: Channel,

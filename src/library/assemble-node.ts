@@ -166,7 +166,7 @@ function commandEvents<Command, Result>(
   if (observer.onCommand === undefined) return null;
   let lastIndex = 0;
   return (command, result) => {
-    // A self-healing node replays the log. Do not report those commands twice.
+    // A node replays its log after repairing corrupt files. Skip the commands that were already reported.
     if (indexOf() <= lastIndex) return;
     lastIndex = indexOf();
     // Give the observer freshly decoded copies, because the state machine may hold references to the original command

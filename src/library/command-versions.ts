@@ -43,13 +43,13 @@ export class CommandVersions {
     return this.#proposedVersion() ?? this.#options.machine.registry.usedVersion;
   }
 
-  /** Returns the command to send to the leader, or null while its version is unknown. */
+  /** Adds the machine version to a command before it is sent to the leader. Returns null until the version is known. */
   beforeSend(command: Text): Text | null {
     const version = this.#proposedVersion();
     return version === null ? null : withVersionAtLeast(version, command);
   }
 
-  /** Returns the command that a leader appends, or null while its version is unknown. */
+  /** Sets a command's final machine version before the leader appends it. Returns null until the version is known. */
   beforeAppend(command: Text): Text | null {
     const core = this.#options.core();
     if (core?.role.kind !== 'leader') return command;

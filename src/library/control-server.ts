@@ -27,7 +27,7 @@ interface Requester {
 export class ControlServer {
   readonly #options: ControlServerOptions;
   readonly #requesters = new Map<string, Requester>();
-  /** The term at this node's start. Earlier incarnations cannot have led in a later term. */
+  /** This node's term when it started. Before it restarted, it cannot have been the leader of any later term. */
   readonly #firstTerm: number;
 
   constructor(options: ControlServerOptions) {

@@ -25,7 +25,9 @@ export interface CurrentReplicaOptions {
   readonly clock: Clock;
   /** The status of a node that has had no replica yet. */
   readonly initialStatus: RaftStatus;
-  /** Notified of operations that this class fails itself, and that no replica therefore reports. */
+  /**
+   * Notified when this class itself rejects an operation or times it out, because no replica reports such operations.
+   */
   readonly observer: Pick<Observer, 'onAnswered'>;
   /** Whether the state machine is known to have diverged from the majority. Operations are then rejected. */
   readonly hasDiverged: () => boolean;

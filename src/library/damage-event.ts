@@ -11,7 +11,7 @@ export interface DamageEvent {
    * Later versions may add kinds.
    */
   readonly kind: 'found' | 'waiting' | 'setAside' | 'unreadable' | 'healed' | 'repaired';
-  /** The corrupt file, with the offset if it is known. From `setAside` on, the quarantine folder. */
+  /** The corrupt file, with the offset if it is known. In a `setAside` event and later ones, the quarantine folder. */
   readonly where: string;
   /** A description for the program's log. */
   readonly message: string;

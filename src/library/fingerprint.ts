@@ -15,10 +15,12 @@ import { maxJsonDepth } from '../machine/json.ts';
 /** The hash of the set of property names, and the hash of the scalars. */
 export type Fingerprint = readonly [names: number, values: number];
 
-/** Bounds the work for values with shared references. */
+/** Bounds the traversal of a value, in which an object that is referenced from several places is visited repeatedly. */
 const maxVisits = 5_000_000;
 
-/** Matches base64 and hexadecimal strings, which may be one of several encodings of a value. */
+/**
+ * Matches strings that look like base64 or hex. They are not hashed, because equal values may be encoded differently.
+ */
 const encodedBytes = /[\w+/-]{24}/;
 
 /**

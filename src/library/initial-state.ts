@@ -2,8 +2,9 @@
  * Resets a machine that still holds state from an earlier run, for example in a file or a database.
  *
  * A node without a snapshot replays its log from the beginning, so such a machine would apply every command twice. The
- * nodes of a new cluster therefore record their initial states in the log, before the first command. A machine that differs
- * from the majority's is restored to it, unless it belongs to a newer program with another initial state.
+ * nodes of a new cluster therefore record their initial states in the log, before the first command. If a machine's
+ * state differs from the one that a majority recorded, it is reset to the recorded state, unless the machine belongs to
+ * a newer program with a different initial state.
  */
 
 import { isDeepStrictEqual } from 'node:util';
@@ -99,7 +100,7 @@ export class InitialState {
         version === recordedVersion && (version > 0 || hasSameLayout(recorded(), current));
       return isSameProgram || this.#isStateSharedByInstances(recorded(), current);
     } catch {
-      // The application has changed so much that it cannot read the recorded initial state, so do not restore it.
+      // This version of the application cannot read the recorded initial state, so do not restore it.
       return false;
     }
   }
@@ -133,7 +134,8 @@ function hasSameLayout(initial: unknown, current: unknown): boolean {
   if (Array.isArray(initial) && Array.isArray(current)) {
     if (initial.length === 0) return true;
   } else if (!isPlainObject(initial) || !isPlainObject(current)) {
-    // The layout within strings, bytes and instances of classes is unknown.
+    // Strings, byte arrays and class instances have an unknown internal layout, so they must be equal. For numbers,
+    // booleans and an initially empty string, only the type must match.
     const isKnown = initial === '' || ['number', 'boolean', 'bigint'].includes(typeof initial);
     return isKnown ? typeof initial === typeof current : isDeepStrictEqual(initial, current);
   }

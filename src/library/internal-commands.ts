@@ -29,7 +29,9 @@ export interface StateHash {
   readonly version: number;
   /** The hash of the encoded sessions and snapshot. */
   readonly hash: string;
-  /** The fingerprints of the snapshot and of the latest results. Null if unknown, as for nodes of 0.5.0. */
+  /**
+   * The fingerprints of the snapshot and of the latest results. Null if unknown, as on nodes that run raftwright 0.5.0.
+   */
   readonly state: Fingerprint | null;
   readonly results: Fingerprint | null;
   /**

@@ -54,7 +54,8 @@ export class LeaderControls {
       case 'done':
         return null;
       case 'stopped':
-        // The replica is also stopped to repair corrupt files. The node keeps running then, so report lost leadership.
+        // If only the replica was stopped, to repair corrupt files, the node is still running, so report lost
+        // leadership.
         if (!this.#options.isStopped())
           return failed('leadershipLost', true, leadershipLostMessage);
         return failed('stopped', true, unknownOutcomeMessages.stopped);

@@ -15,7 +15,7 @@ export function checkCommandBytes(network: NetworkLimit, maxCommandBytes: number
     return;
   throw new TypeError(
     `maxCommandBytes must be a positive integer, and at most half of the network's ` +
-      `maxMessageBytes ${network?.maxMessageBytes}: ${maxCommandBytes}`,
+      `maxMessageBytes (${network?.maxMessageBytes}), got ${maxCommandBytes}`,
   );
 }
 
@@ -39,7 +39,7 @@ export function settingsWithin(network: NetworkLimit, overrides: Partial<Setting
     if (overrides[name] !== undefined && overrides[name] > maxBytes) {
       throw new TypeError(
         `settings.${name} must be at most 1/${maxEncodingFactor} of the network's maxMessageBytes ` +
-          `${network?.maxMessageBytes}: ${overrides[name]}`,
+          `(${network?.maxMessageBytes}), got ${overrides[name]}`,
       );
     }
     cappedSizes[name] = Math.min(settings[name], maxBytes);

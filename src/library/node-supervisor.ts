@@ -187,7 +187,8 @@ export class NodeSupervisor<Query> {
     const incarnation: Incarnation<Query> = new Incarnation({
       ...this.#options,
       seed: seed + count,
-      // A healing node ignores the backup: the cluster has newer data, and the file may have been replaced.
+      // Ignore the backup while recovering from corruption: the cluster has newer data, and the backup file may have
+      // been replaced.
       backup: this.recovery.hasState ? (node.backup ?? null) : null,
       observer: this.#observer(),
       onHalted: (reason, cause) => this.#onHalted(incarnation, reason, cause),
@@ -272,7 +273,7 @@ export class NodeSupervisor<Query> {
     }
   }
 
-  /** Stops the replica, if one runs, but not the node. */
+  /** Stops the current replica, if there is one. The node itself keeps running. */
   #retire(next: LifeCycleStep): void {
     const { node, instruments } = this.#options;
     this.#nextStep = next;

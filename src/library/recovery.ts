@@ -50,7 +50,7 @@ export class Recovery {
     replica: Pick<Replica<never, never, never>, 'hasCaughtUp'>,
   ): void {
     if (this.hasState || this.#isStopped || guard === null || monitor === null) return;
-    // Startup does not read the machine's SSTables, so it may have succeeded despite corrupt files.
+    // Verify the files now. Startup does not read the machine's SSTables, so it can succeed even if they are corrupt.
     let isChecked = false;
     void monitor.scrub.checkNow().then(() => {
       isChecked = true;

@@ -1,6 +1,6 @@
 /**
  * The format of a node's snapshots. They start with the machine registry: a magic string, a four-byte length, and the
- * registry as JSON. The machine's own snapshot follows. An empty registry is omitted, as in 0.1.0.
+ * registry as JSON. The machine's own snapshot follows. An empty registry is omitted, as in raftwright 0.1.0.
  */
 
 import { emptyRegistry, type MachineRegistry } from './machine-registry.ts';
@@ -45,7 +45,7 @@ export function decodeRegistry(
   }
   const start = magic.length + 4;
   const end = start + bytes.readUInt32BE(magic.length);
-  // Snapshots of 0.5.0 and older lack `isNew`.
+  // Snapshots written by raftwright 0.5.0 and older lack `isNew`.
   const {
     version,
     versions,

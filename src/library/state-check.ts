@@ -2,8 +2,9 @@
  * Evaluates the state comparisons in the log, and decides whether this node's state has diverged.
  *
  * Different snapshot bytes only cause a warning. A node has diverged when its decoded *values* differ from those of a
- * majority: see fingerprint.ts and divergence-verdict.ts. A diverged node serves no requests. If `machineVersion` is set, the node
- * also stops. Otherwise it keeps voting, because it may just be the first node to be updated in a rolling deployment.
+ * majority: see fingerprint.ts and divergence-verdict.ts. A diverged node serves no requests. If `machineVersion` is
+ * set, the node also stops. Otherwise it keeps voting, because it may just be the first node to be updated in a rolling
+ * deployment.
  */
 
 import type { Entry } from '../raft/index.ts';
@@ -147,8 +148,8 @@ export class StateCheck {
     if (localHash === null) return before;
     const wasWrong = before?.version === version && differsFromMajority(comparison, before);
     if (wasWrong && !isCleared(comparison, localHash)) return before;
-    // An application without `machineVersion` may have changed since the log was written. Ignore the fingerprints in
-    // that case, because every node that replays the log would appear to have diverged.
+    // Without `machineVersion`, the application's code may have changed since the log was written. Ignore fingerprints
+    // that differ from the majority's, because otherwise every node that replays the log would appear to have diverged.
     return version === 0 && differsFromMajority(comparison, localHash)
       ? { ...localHash, state: null, results: null }
       : localHash;

@@ -9,7 +9,7 @@ import type { StateHash } from './internal-commands.ts';
 import { bytesOf, encodingErrorOf, type Text } from './text.ts';
 import type { Warnings } from './warnings.ts';
 
-/** Hashing a larger state would block the node for too long. */
+/** The maximum size of a state that is hashed. Hashing a larger state would block the node for too long. */
 const maxComparedBytes = 4 * 1024 * 1024;
 
 /**
@@ -30,7 +30,9 @@ const hashLength = 16;
 const comparedResults = 8;
 
 export interface StateHasherOptions {
-  /** The first snapshot part contains the sessions, and the others the snapshot of the user's machine. */
+  /**
+   * The machine to hash. Its first snapshot part contains the sessions, and the other parts the user's state machine.
+   */
   readonly machine: { snapshotParts(): Iterable<Uint8Array> };
   readonly formats: Formats<unknown, unknown, unknown>;
   /** The version of the machine; 0 for none. */
@@ -69,8 +71,8 @@ export class StateHasher {
   }
 
   /**
-   * Discards the collected command results when the next result arrives. A node that restored a snapshot does not know
-   * the earlier results, and can compare results again from then on.
+   * Starts a new window of command results: those collected so far are discarded when the next result arrives. This
+   * lets a node that restored a snapshot, and so lacks the earlier results, compare results again.
    */
   onComparison(): void {
     this.#startsWindow = true;

@@ -68,7 +68,7 @@ export async function checkRecoveryOptions(
     throw new TypeError(`to recover from ${backup}, ${requirement}. See ${recoveryPage}`);
   };
   if (directory !== null && isWithin(directory, backup)) {
-    reject('storage.directory must be a new directory outside of it');
+    reject('storage.directory must be a new directory outside that directory');
   }
   if (identity.cluster === clusterOf(node)) {
     reject('set the option cluster to a new name on all nodes, so that old nodes cannot connect');

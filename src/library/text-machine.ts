@@ -107,7 +107,7 @@ export class TextMachine<Command, Query, Result, Snapshot> implements AnyTextMac
     try {
       return asText(this.#formats.result.encode(result));
     } catch (error) {
-      // The command has taken effect on all nodes, so this is only an error for the client.
+      // The command has already taken effect, so do not stop the node. Only report the encoding error to the client.
       return errorText(messageOf(error));
     }
   }

@@ -89,7 +89,7 @@ export function pickForPurge(
   return null;
 }
 
-/** Disables a trivial move into the deepest level, because only a rewrite drops tombstones. */
+/** Forces a rewrite instead of a trivial move into the deepest level, because only a rewrite drops tombstones. */
 const forDeletions = (compaction: Compaction): Compaction => ({
   ...compaction,
   isMove: compaction.isMove && !compaction.isDeepest,

@@ -94,8 +94,8 @@ export class Compactor {
   }
 
   /**
-   * Adds compaction debt in proportion to the backlog of level 0. Writes then stall often and briefly, instead of once
-   * for a whole compaction, which can take seconds.
+   * Adds compaction debt in proportion to the backlog of level 0. This causes many brief write stalls, instead of one
+   * stall that lasts for a whole compaction, which can take seconds.
    */
   recordWrite(bytes: number): void {
     const excess = this.#level0Count - slowdownFactor * this.#options.limits.level0Tables;
@@ -267,7 +267,8 @@ export class Compactor {
         new RunCursor([table], fullRange, false, sequentialReader()),
         {
           ...tables,
-          // Split large tables that date from when the disk had more space, so that rewriting them later needs less.
+          // Split large tables, which were written when the disk had more free space, so that their next rewrite needs
+          // less space.
           tableBytes: lowSpaceTableFactor * space.fileBytes,
           splitKeys: [],
           mayShadow: () => true,

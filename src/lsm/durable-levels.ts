@@ -208,7 +208,7 @@ export class DurableLevels {
           if (!this.#open.has(table)) break;
         }
       } catch (error) {
-        // A table that is no longer open was removed by a merge, so its error does not count.
+        // Ignore the error if the table is no longer open, which means that a compaction has removed it.
         if (this.#open.has(table)) throw error;
       }
     }

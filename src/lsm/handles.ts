@@ -76,7 +76,7 @@ export interface SnapshotFile {
 /** The engine's contents at a log position, as a set of immutable files. They are kept until `release`. */
 export interface Snapshot {
   readonly position: Position;
-  /** Describes the snapshot. `Engine.receive` needs it first. */
+  /** The snapshot's manifest. Pass it to `Engine.receive` on the receiving engine to start a transfer. */
   readonly manifest: Uint8Array;
   readonly files: readonly SnapshotFile[];
   /** The number of entries in the files, including overwritten values and tombstones. */

@@ -171,8 +171,8 @@ export async function readManifest(disk: Disk, names: readonly string[]): Promis
 }
 
 /**
- * Whether a newer version wrote the manifest. Future formats include the format number in their checksum, which
- * distinguishes them from a current manifest with a flipped bit in that number.
+ * Whether a newer version wrote the manifest. A higher format number could also be a flipped bit in a current manifest.
+ * To tell the two apart, future formats include the format number in their checksum.
  */
 function hasNewerFormat(bytes: Uint8Array): boolean {
   if (bytes.length < headerBytes) return false;
@@ -195,7 +195,7 @@ export async function prepareManifest(disk: Disk, manifest: Manifest): Promise<s
     await disk.syncNames();
     return name;
   } catch (error) {
-    // Otherwise each attempt on a full disk would leave another temporary file.
+    // Remove the temporary file, or each failed attempt on a full disk would leave another one behind.
     await disk.remove(name).catch(() => {});
     throw error;
   }

@@ -263,7 +263,7 @@ export class Memtable {
     return compareBytes(this.bytes, start, start + this.#keyLength(node), key, 0, key.length);
   }
 
-  /** The node of a key that is visible at a watermark, or 0. */
+  /** Returns the key's newest node that is visible at the watermark, or 0 if there is none. */
   find(key: Uint8Array, hash: number, pinWatermark: number): number {
     if (!mayContain(this.#filter, hash)) return 0;
     const node = this.#search(key, 0, key.length);
@@ -293,12 +293,12 @@ export class Memtable {
     return this.#search(key, 0, key.length);
   }
 
-  /** The newest version of the key after that of `node`, or 0. */
+  /** Returns the newest node of the key that follows `node`'s key, or 0 if there is none. */
   after(node: number): number {
     return this.words[this.#oldest(node) + nextOffset] as number;
   }
 
-  /** The newest version of the last key before that of `node`, or 0. */
+  /** Returns the newest node of the key that precedes `node`'s key, or 0 if there is none. */
   before(node: number): number {
     const start = this.#keyStart(node);
     return this.lastBefore(this.bytes, start, start + this.#keyLength(node));

@@ -22,7 +22,7 @@ export interface EngineOptions {
   readonly space?: EngineSpace;
   /** Called when a read, compaction or snapshot detects corruption, before that operation fails. */
   readonly onDamage?: (damage: FileDamage) => void;
-  /** Called when the disk fails a read of a table. The reader gets the same error. */
+  /** Called when reading a table from disk fails. The operation that was reading gets the same error. */
   readonly onReadFailure?: (error: Error) => void;
 }
 

@@ -7,7 +7,7 @@ import { compareKeys, copyBytes, ensureCapacity } from './bytes.ts';
 import { Cursor, type KeyRange } from './cursor.ts';
 import type { Table } from './table.ts';
 
-/** How a cursor gets a block: from the cache, or by reading the whole table. */
+/** Fetches a block for a cursor, either through the block cache or as part of a sequential scan of the whole table. */
 export type GetBlock = (table: Table, at: number) => Block | Promise<Block>;
 
 export class RunCursor extends Cursor {

@@ -28,7 +28,7 @@ export interface GarbageScan {
 /** A table is rewritten only if at least this fraction of it is garbage. */
 const minGarbageRatio = 1 / 32;
 
-/** The bytes to scan between two pauses, and the fixed cost of an entry, also in bytes. */
+/** The scan yields to the event loop every `sliceBytes` bytes. Each entry counts as `entryCost` additional bytes. */
 const sliceBytes = 128 * 1024;
 const entryCost = 500;
 
@@ -131,7 +131,7 @@ export async function scanGarbage(
     : { dropped, keptBytes: Math.ceil((1 - garbageRatio) * bytes) };
 }
 
-/** The levels with `outputs` in the place of a table. */
+/** Returns the levels with one table replaced by `outputs`. */
 export const levelsAfterReclaim = (
   levels: readonly Tables[],
   table: Table,

@@ -21,7 +21,7 @@ import {
   tableName,
 } from './table-format.ts';
 
-/** A block ends when its entries have this many bytes. */
+/** The target block size. A block is finished once its entries reach this many bytes. */
 const blockBytes = 4096;
 /** The approximate size of each disk write. */
 const chunkBytes = 256 * 1024;
@@ -108,7 +108,9 @@ export class TableWriter {
     this.#index.replaceLastValue(this.#handle);
   }
 
-  /** Writes finished blocks, if there are enough. Do not call `add` until the write has completed. */
+  /**
+   * Writes the finished blocks to disk once they nearly fill the buffer. Do not call `add` until the write completes.
+   */
   write(): Promise<void> | null {
     return this.#chunkUsed < chunkBytes - 8 * blockBytes ? null : this.#writeChunk();
   }

@@ -122,7 +122,7 @@ export class StoredView implements View {
     return scanning.finally(() => this.#levels.release());
   }
 
-  /** Reads, and releases the view. */
+  /** Reads a range, and then releases the view. */
   readOnce(range: KeyRange, limit: number, isReverse: boolean): Entries | Promise<Entries> {
     const entries = this.read(range, limit, isReverse);
     this.release();

@@ -203,7 +203,7 @@ export class Writer {
     if (onDurable !== undefined || !this.#memtable.isEmpty) this.#rotateMemtable(onDurable);
     await this.#flush();
     if (this.#levels.position.index >= position.index) return;
-    // Record the position of log entries that have changed no key.
+    // Persist the new log position even though the entries up to it changed no keys.
     await this.#levels
       .commit([], (levels) => levels, position)
       .catch((error) => {

@@ -24,7 +24,7 @@ export class ExactNumber {
   }
 }
 
-/** A JSON value. A number that a double would change is an `ExactNumber`. */
+/** A JSON value. A number is stored as an `ExactNumber` if converting it to a double would change it. */
 export type Json =
   | null
   | boolean
@@ -52,7 +52,7 @@ export class JsonTexts {
     this.#text = text;
   }
 
-  /** Whether any of the documents may contain a number that a double would change. */
+  /** Whether any of the documents may contain a number that conversion to a double would change. */
   get hasUnusualNumber(): boolean {
     this.#hasUnusualNumber ??= hasUnusualNumber(this.#text);
     return this.#hasUnusualNumber;
@@ -100,7 +100,9 @@ function isDigitAt(text: string, at: number): boolean {
   return code >= 0x30 && code <= 0x39;
 }
 
-/** Whether valid JSON may contain a number that a double would change. False positives are possible. */
+/**
+ * Whether a valid JSON text may contain a number that conversion to a double would change. May give false positives.
+ */
 function hasInexactNumber(text: string): boolean {
   const numbers = text.match(/(?<![0-9.eE+-])(?:-0|-?[0-9]{16}|-?[0-9]+[.eE])[0-9.eE+-]*/g);
   return numbers?.some((number) => String(Number(number)) !== number) ?? false;
@@ -169,7 +171,7 @@ function isArray(value: Json): value is readonly Json[] {
   return Array.isArray(value);
 }
 
-/** Puts each number that a double would change in quotes. `text` must be valid JSON. */
+/** Puts quotes around each number that a double cannot represent without change. `text` must be valid JSON. */
 function quoteInexactNumbers(text: string): string {
   const parts: string[] = [];
   let copied = 0;

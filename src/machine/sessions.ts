@@ -279,7 +279,10 @@ export class SessionMachine<Command, Query, Result>
   }
 }
 
-/** The least recently used session. There are no ties, because each command uses one session. */
+/**
+ * Returns the least recently used session. There are no ties, because the logical clock advances with each command, and
+ * a command uses only one session.
+ */
 function leastRecentlyUsed<Result>(sessions: readonly Session<Result>[]): Session<Result> | null {
   let found: Session<Result> | null = null;
   for (const session of sessions) {

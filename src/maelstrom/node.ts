@@ -23,7 +23,10 @@ export interface RequestContext {
   readonly src: string;
   /** Whether the sender expects a reply. */
   readonly wantsReply: boolean;
-  /** Whether the message was sent before `init`. Maelstrom keeps some messages for a node that is down. */
+  /**
+   * Whether the message was sent before `init`. This happens because Maelstrom queues some messages while a node is
+   * down.
+   */
   readonly isOlderThanInit?: boolean;
 }
 
@@ -31,8 +34,9 @@ export interface RequestContext {
 export type Reply = Omit<Body, 'msg_id' | 'in_reply_to'> & { readonly type: string };
 
 /**
- * Answers one type of message. Its result is the reply, which may be of type "error"; undefined
- * means no reply. A thrown RpcError becomes an error reply, anything else the indefinite error 13.
+ * Handles one type of message. The return value is the reply, which may be of type "error", or undefined for no reply.
+ * If the handler throws an RpcError, the node replies with that error. For any other exception, it replies with the
+ * indefinite error 13.
  */
 export type Handler<RequestBody extends Body = Body> = (
   body: RequestBody,
@@ -195,7 +199,7 @@ export class MaelstromNode {
     return this.#writer.bufferedBytes;
   }
 
-  /** Calls `initializer` when `init` has arrived, before it is answered. */
+  /** Registers `initializer` to run after `init` arrives and before the node replies with `init_ok`. */
   onInit(initializer: () => void | Promise<void>): void {
     this.#initializers.push(initializer);
   }

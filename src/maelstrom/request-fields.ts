@@ -52,7 +52,7 @@ export function asString(value: Json, name: string): string {
   throw malformed(`${name} is not a string`);
 }
 
-/** The number as a double, or NaN when that is not exact. -0 becomes 0. */
+/** Converts the number to a double, or returns NaN if the conversion is not exact. -0 becomes 0. */
 function asDouble(exact: ExactNumber): number {
   const double = Number(exact.text) + 0;
   return canonicalJson(double) === canonicalJson(exact) ? double : Number.NaN;

@@ -9,7 +9,10 @@ import type { WorkloadObserver } from './observer.ts';
 
 /** How a node runs a workload: its store, its time limits, and its observer. */
 export interface ServeOptions<Command, Query, Result, Machine> {
-  /** Creates the log store. The default is temporary files that survive a kill in a test, and memory otherwise. */
+  /**
+   * Creates the log store. By default, a node in a test uses temporary files, which survive when its process is killed.
+   * Outside a test, it keeps the log in memory.
+   */
   readonly createStore?: () => ReplicaOptions<Command, Query, Result>['store'];
   /** The random seed for the whole cluster. Each node derives its own seed from it. */
   readonly seed: number;
@@ -33,7 +36,10 @@ export interface ServeOptions<Command, Query, Result, Machine> {
   readonly relaying?: boolean;
   /** Limits on the client sessions that deduplicate commands. Must be the same on all nodes. */
   readonly sessionLimits?: Partial<SessionLimits>;
-  /** Unless null, takes a snapshot every this many entries, and keeps up to a tenth as many in the log afterwards. */
+  /**
+   * The number of entries between snapshots. At most a tenth as many stay in the log after a snapshot. If null,
+   * `settings` applies unchanged.
+   */
   readonly snapshotEntries?: number | null;
   /** The length of a tick, in milliseconds. */
   readonly tickMs?: number;

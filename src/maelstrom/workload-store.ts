@@ -60,7 +60,7 @@ export function workloadStore<Command>(
 
 /**
  * Builds the cluster name from the node IDs and the state machine's name, so that a node rejects a log written for
- * another state machine. The name is omitted for lin-kv, which was originally the only state machine.
+ * another state machine. The machine's name is omitted for lin-kv, which was originally the only machine.
  */
 function clusterName(nodeIds: readonly string[], machine: string): string {
   const nodes = [...nodeIds].sort().join(' ');

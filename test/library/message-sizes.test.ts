@@ -76,7 +76,7 @@ test('settings that would exceed maxMessageBytes are rejected with an error that
   await assert.rejects(start({ maxAppendBytes: 4001 }), {
     name: 'TypeError',
     message:
-      "settings.maxAppendBytes must be at most 1/2 of the network's maxMessageBytes 8000: 4001",
+      "settings.maxAppendBytes must be at most 1/2 of the network's maxMessageBytes (8000), got 4001",
   });
   await assert.rejects(start({ maxSnapshotChunkBytes: 4001 }), /at most 1\/2 of the network's/);
 });

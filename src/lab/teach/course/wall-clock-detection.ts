@@ -9,7 +9,7 @@ import { RuleViolation } from '../../check/wire/violation.ts';
 import { ticksOnly } from '../../check/wire/wire-rules.ts';
 import type { Program } from './program.ts';
 
-/** The longest election timeout that the grader accepts. */
+/** The length of the real-time pause. It equals the longest election timeout that the grader accepts. */
 const pauseMs = 2000;
 
 /**

@@ -113,8 +113,8 @@ export interface ViewModel {
   readonly cuts: readonly string[];
   readonly requests: readonly RequestViewModel[];
   /**
-   * Whether the invariants of the cluster are checked. They are not when the script forges
-   * messages or sets logs.
+   * Whether the cluster's invariants are checked. The checks are disabled if the script forges messages or overwrites
+   * logs.
    */
   readonly checksInvariants: boolean;
 }

@@ -43,7 +43,9 @@ export interface Plan {
   readonly steps: readonly Step[];
 }
 
-/** Keys that collide, and values that are lost or changed, if a snapshot is serialized naively. */
+/**
+ * Test data that exposes naive snapshot serialization, which would merge these keys, and lose or change these values.
+ */
 const edgeCaseKeys: readonly Json[] = [1, '1', true, [1], 2];
 const edgeCaseValues: readonly Json[] = [0, false, null, '', [1, '1']];
 

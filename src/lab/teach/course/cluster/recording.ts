@@ -18,7 +18,7 @@ import {
 } from '../../../show/runs/inferred-narration.ts';
 import { LinkTraffic, withRecordedCuts } from '../../../show/runs/link-traffic.ts';
 
-/** The longest interval between heartbeats that the course allows. */
+/** The interval over which link traffic is counted. It equals the longest heartbeat interval that the course allows. */
 const linkStepMs = 100;
 
 export class Recording {

@@ -47,7 +47,7 @@ async function refusesEarlierTerms(fixture: Fixture): Promise<void> {
 }
 
 async function comparesMultiDigitTerms(fixture: Fixture): Promise<void> {
-  fixture.beginCase('The terms grow beyond 9. The requests also contain an unknown field.');
+  fixture.beginCase('The terms reach two digits. The requests also contain an unknown field.');
   for (const minTerm of [9, 10, 11, 100_001]) {
     const term = Math.max(minTerm, fixture.term + 1);
     const peer = fixture.peer(2 + (term % 2));

@@ -88,7 +88,9 @@ async function waitsAfterVoting(fixture: Fixture): Promise<void> {
   await campaignAsPeer(fixture, fixture.peer(2), rules.newTermNewVote);
   await repeat(fixture, () => askForVote(fixture, fixture.peer(2), fixture.term + 2));
 
-  fixture.beginCase("n1's vote never reaches n2, which keeps requesting it in the same term.");
+  fixture.beginCase(
+    "n1's vote for n2 is lost each time, so n2 keeps repeating its RequestVote in the same term.",
+  );
   const term = await campaignAsPeer(fixture, fixture.peer(2), rules.newTermNewVote);
   await repeat(fixture, () => askForVote(fixture, fixture.peer(2), term));
   fixture.annotate('n2 crashes.');

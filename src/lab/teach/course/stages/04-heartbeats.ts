@@ -207,15 +207,13 @@ async function expectHeartbeats(fixture: Fixture, term: number, startMs: number)
 async function stepsDown(fixture: Fixture): Promise<void> {
   const [n2, n3] = [fixture.peer(2), fixture.peer(3)];
   fixture.beginCase(
-    'n1 is the leader, and gets a heartbeat from a later term. Then that leader crashes.',
+    'n1 is the leader, and gets a heartbeat from the leader of a later term. Then the new leader crashes.',
   );
   cut(fixture, [n2, n3]);
   await probe(fixture, makeLeader(fixture, n3, fixture.log.known));
   await expectCampaign(fixture);
 
-  fixture.beginCase(
-    'n1 is the leader. It can learn of a later term only from the responses from n2.',
-  );
+  fixture.beginCase("n1 is the leader. It can learn of a later term only through n2's responses.");
   heal(fixture);
   await elect(fixture);
   n2.term = fixture.term + 3;
@@ -234,7 +232,8 @@ async function stepsDown(fixture: Fixture): Promise<void> {
   fixture.beginCase('n1 is the leader, and n3 asks for its vote in a later term.');
   await elect(fixture);
   await settle(fixture);
-  // A leader may ignore the following RequestVote. If it adopts the request's term instead, it must step down.
+  // A leader may ignore the RequestVote that is sent below. If it adopts that request's term instead, it must step
+  // down.
   n3.log = fixture.log.known;
   const term = fixture.term + 2;
   const answer = await askForVote(fixture, n3, term);

@@ -69,7 +69,7 @@ async function storesOnce(fixture: Fixture): Promise<void> {
 
 async function resetsTimerOnEntries(fixture: Fixture): Promise<void> {
   fixture.beginCase(
-    'The responses from n1 get lost, so every request from the leader n2 has entries.',
+    "n1's responses are lost, so the leader n2 keeps resending entries, and sends no empty heartbeats.",
   );
   await repeat(fixture, () => append(fixture, fixture.peer(2), fixture.at(6), fixture.at(8)));
 }
@@ -84,14 +84,14 @@ async function storesManyEntries(fixture: Fixture): Promise<void> {
 
 async function comparesTerms(fixture: Fixture): Promise<void> {
   fixture.beginCase(
-    'The new leader n3 and n1 have entries with different terms at the same indexes.',
+    "n3 is the new leader. Its log and n1's log have entries with different terms at the same indexes.",
   );
   const term = fixture.term + 1;
   const n3 = makeLeader(fixture, fixture.peer(3), fixture.logOf([1, 1, 1, term, term, term]));
   await append(fixture, n3, fixture.at(5), fixture.at(6));
   await probe(fixture, n3, fixture.at(4));
   fixture.annotate(
-    `The term at index ${fixture.at(3)} differs, too, and this time n1 has the later term.`,
+    `The logs also differ at index ${fixture.at(3)}, where n1's entry has the later term.`,
   );
   await probe(fixture, n3, fixture.at(3));
 

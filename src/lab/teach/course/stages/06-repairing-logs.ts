@@ -248,7 +248,7 @@ async function keepsLogWhenDeposed(fixture: Fixture): Promise<void> {
 
 async function stopsRepairing(fixture: Fixture): Promise<void> {
   fixture.beginCase(
-    'n1 has just been elected. Its followers refuse its first requests, with a later term.',
+    'n1 has just been elected. Its followers refuse its first requests, in responses that carry a later term.',
   );
   await replicateLog(fixture, fixture.peer(2), fixture.logOf([1, 1, 1]));
   for (const peer of fixture.peers) peer.link = 'only votes';

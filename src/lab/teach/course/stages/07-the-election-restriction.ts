@@ -26,8 +26,8 @@ async function comparesLogs(fixture: Fixture): Promise<void> {
   for (const { nodeLog, worse, better } of comparisonsOf(fixture)) {
     fixture.beginCase('n1 follows n2, which then crashes.');
     await replicateLog(fixture, fixture.peer(2), nodeLog);
-    // Let the node's election timer expire first. It can then no longer reject a candidate because it recently heard
-    // from a leader, so any rejection is due to the log comparison.
+    // Let the node's election timer expire first. After that, recent contact with a leader is no longer a reason to
+    // reject a candidate, so any rejection is due to the log comparison.
     await expectCampaign(fixture);
     for (const log of [...worse, ...better]) {
       n3.log = log;

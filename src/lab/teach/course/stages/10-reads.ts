@@ -55,7 +55,7 @@ async function answersEachReadInTurn(fixture: Fixture): Promise<void> {
   // second read; it detects such a leader and skips the test.
   for (const hasSecondRead of [false, true]) {
     fixture.beginCase(
-      'n1 is the leader. n2 confirms its leadership for one read, but a second read arrives before the responses from n2 do.',
+      "n1 is the leader. n2 confirms n1's leadership for one read, but a second read reaches n1 before n2's responses do.",
     );
     heal(fixture);
     await settle(fixture);
@@ -180,7 +180,9 @@ async function deposedLeaderServesNoStaleResult(
   await holdResults(fixture, others);
   await fixture.advance(maxLeaseMs);
   fixture.trace.rewind(0);
-  fixture.annotate("Key 1 has the value 1 in n1's map. For 150 ms, n1 has reached only n2.");
+  fixture.annotate(
+    "Key 1 has the value 1 in n1's key-value map. For 150 ms, n1's messages have reached only n2.",
+  );
   if (pending !== undefined)
     fixture.annotate(`An earlier ${formatBody(pending)} from c1 is still pending.`);
   makeLeader(fixture, n3, n3.log).add(write(1, 2));

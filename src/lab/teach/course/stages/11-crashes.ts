@@ -164,7 +164,7 @@ async function keepsTermOfRefusal(fixture: Fixture): Promise<void> {
   }
 
   fixture.beginCase(
-    'n1 campaigns, learns a later term from a response, uses it in a reply, and crashes.',
+    'n1 campaigns, and learns of a later term from a response. It sends a reply that carries that term, and then crashes.',
   );
   const { term } = await expectCampaign(fixture);
   await fixture.deliver(voteOf(n3, false, term + 2));
@@ -254,7 +254,7 @@ async function keepsShorterLog(fixture: Fixture): Promise<void> {
 }
 
 async function forgetsCandidacy(fixture: Fixture): Promise<void> {
-  fixture.beginCase('n1 campaigns and crashes. The votes reach the restarted process.');
+  fixture.beginCase('n1 campaigns and crashes. The votes for n1 arrive after it has restarted.');
   const start = fixture.trace.length;
   await fixture.advance(maxElectionWaitMs);
   fixture.trace.rewind(start);
@@ -268,7 +268,7 @@ async function forgetsCandidacy(fixture: Fixture): Promise<void> {
 
 async function keepsVoteOfKnownTerm(fixture: Fixture): Promise<void> {
   fixture.beginCase(
-    'n1 refuses n3 because of its log, votes for n2 in the same term, and crashes.',
+    'n1 refuses to vote for n3, whose log is outdated. Then n1 votes for n2 in the same term, and crashes.',
   );
   const [n2, n3] = [fixture.peer(2), fixture.peer(3)];
   n2.log = [...n3.log];
@@ -300,7 +300,7 @@ async function leaderKeepsEntries(fixture: Fixture): Promise<void> {
 
 async function leaderKeepsWhatItCommits(fixture: Fixture): Promise<void> {
   fixture.beginCase(
-    'n1 is the leader, reaches only n2, and crashes when it first announces a commit.',
+    'n1 is the leader, and its messages reach only n2. It crashes when it first announces that an entry is committed.',
   );
   const n2 = fixture.peer(2);
   cut(fixture, [fixture.peer(3)]);

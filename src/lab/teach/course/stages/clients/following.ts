@@ -99,7 +99,7 @@ export async function relaysIndefiniteError(fixture: Fixture): Promise<void> {
   const n2 = fixture.peer(2);
   for (const code of [13, 0]) {
     fixture.beginCase(
-      `The leader n2 answers a forwarded write with error ${code}, and then commits it.`,
+      `The leader n2 answers a forwarded write with error ${code}, but then commits that write.`,
     );
     const call = await fixture.call(write(2, code));
     await expectForward(fixture, n2, call);
@@ -224,7 +224,9 @@ export async function forwardsOnce(fixture: Fixture): Promise<void> {
 }
 
 export async function getsAnswersLate(fixture: Fixture): Promise<void> {
-  fixture.beginCase('n1 forwards three writes to n2. The answers arrive only when n1 leads.');
+  fixture.beginCase(
+    'n1 forwards three writes to n2. The replies from n2 arrive only after n1 has become leader.',
+  );
   const n2 = await replicateLog(fixture, fixture.peer(2), fixture.log.known);
   const errors = [null, { type: 'error', code: 13, text: 'unknown' }, { type: 'error', code: 13 }];
   const answers: Message[] = [];

@@ -29,7 +29,7 @@ export async function commitsAfterLongWait(fixture: Fixture): Promise<void> {
 }
 
 export async function servesFollowers(fixture: Fixture): Promise<void> {
-  fixture.beginCase('n1 is the leader, and n2 forwards the requests of its clients.');
+  fixture.beginCase('n1 is the leader, and n2 forwards client requests to it.');
   await expectResult(fixture, write(1, 7), rules.serveForwarded, 'n2');
   const calls = [await fixture.call(cas(1, 0, 8), 'n2'), await fixture.call(write(2, 9), 'n2')];
   await expectResults(fixture, calls, rules.serveForwarded);
@@ -95,7 +95,7 @@ export async function losesToOlderEntry(fixture: Fixture): Promise<void> {
 
 export async function truncatedEntryIsCommittedLater(fixture: Fixture): Promise<void> {
   fixture.beginCase(
-    'n1 is deposed and loses the entry of a waiting client. But n2 has a copy, and commits it.',
+    'n1 is deposed, and the entry of a waiting client is removed from its log. But n2 has a copy of that entry, and commits it.',
   );
   const [n2, n3] = [fixture.peer(2), fixture.peer(3)];
   const [call, log] = await appendWithoutCommit(fixture, write(1, 3), [n2]);
@@ -114,7 +114,7 @@ export async function truncatedEntryIsCommittedLater(fixture: Fixture): Promise<
 
 export async function leadsAgain(fixture: Fixture): Promise<void> {
   fixture.beginCase(
-    'n1 is deposed while clients wait, and loses their entries. Then it becomes leader again.',
+    'n1 is deposed while clients wait, and their entries are removed from its log. Then n1 becomes leader again.',
   );
   const [, log] = await appendWithoutCommit(fixture, write(1, 1), []);
   for (const value of [2, 3]) await fixture.call(write(1, value), `c${value}`);

@@ -138,11 +138,11 @@ export async function followerWaits(fixture: Fixture): Promise<void> {
   }
   await append(fixture, n3, fixture.at(1), fixture.at(3));
   await append(fixture, n3, fixture.at(3));
-  fixture.annotate('A heartbeat and a request from n3 arrive late.');
+  fixture.annotate('A heartbeat and another AppendEntries from n3 arrive late.');
   await probe(fixture, n3, fixture.at(4));
   await append(fixture, n3, fixture.at(4));
   fixture.annotate(
-    "To inspect n1's map, the grader makes n1 the leader, and tries a cas on each key.",
+    "To inspect n1's key-value map, the grader makes n1 the leader, and tries a cas on each key.",
   );
   await elect(fixture);
   for (const command of [
@@ -167,20 +167,22 @@ async function followerCommits(
   announceCommit: (leader: Peer) => Promise<unknown>,
 ): Promise<void> {
   fixture.beginCase(
-    'n2 tells n1 that its entries are committed. Then n1 becomes leader, and reaches only n2.',
+    "n2 tells n1 that the entries in n1's log are committed. Then n1 becomes leader, and can replicate only to n2.",
   );
   const n2 = makeLeader(fixture, fixture.peer(2), fixture.logOf([2, 2, 2, 2]));
   await append(fixture, n2, fixture.at(0), fixture.at(3));
   const early = appendEntries(n2, fixture.at(1), fixture.at(1));
   commit(fixture, n2, fixture.at(3));
   await announceCommit(n2);
-  fixture.annotate('Two heartbeats for an earlier index arrive.');
+  fixture.annotate('Two heartbeats with a lower prevLogIndex arrive.');
   await fixture.ask(n2, early);
   commit(fixture, n2);
   await probe(fixture, n2, fixture.at(2));
   for (const peer of fixture.peers.slice(1)) peer.link = 'only votes';
   await expectCommitIndex(fixture, fixture.at(3), rules.followerCommit);
-  fixture.annotate('A response from n2 deposes n1, which then wins again.');
+  fixture.annotate(
+    'n1 steps down because a response from n2 has a later term. Then n1 is elected again.',
+  );
   n2.term = fixture.term + 1;
   await expectCommitIndex(fixture, fixture.at(3), rules.commitNeverFalls);
 }

@@ -24,7 +24,7 @@ import * as rules from '../rules/index.ts';
 export async function commitsWithMajority(fixture: Fixture): Promise<void> {
   const { size, majority } = fixture.checker;
   fixture.beginCase(
-    `n1 leads a cluster of ${size}, and reaches just enough followers for a majority.`,
+    `n1 leads a cluster of ${size}, and its messages reach just enough followers to form a majority.`,
   );
   const n2 = fixture.peer(2);
   // The 3-node test showed that the leader waits for acknowledgements. An early reply at another cluster size therefore

@@ -1,4 +1,4 @@
-/** Figure 8 of the paper: the node leads, and a majority has entries from an earlier term. */
+/** Tests Figure 8 of the Raft paper: the node is the leader, and a majority has entries from an earlier term. */
 
 import { askForVote, elect } from '../fixture/elections.ts';
 import type { Fixture } from '../fixture/fixture.ts';
@@ -20,7 +20,7 @@ async function leadFigure8(fixture: Fixture, terms: readonly number[]): Promise<
   cut(
     fixture,
     [n5],
-    `n5 has led term 3 and crashed, with the log ${formatLog(n5.log)}. n4 votes, and then crashes.`,
+    `n5 was the leader of term 3, and crashed with the log ${formatLog(n5.log)}. n4 votes for n1, and then crashes.`,
   );
   await elect(fixture, [n2, n4]);
   n4.link = 'down';

@@ -141,7 +141,7 @@ export async function learnsTheNextTerm(fixture: Fixture): Promise<void> {
     await expectPreVotes(fixture, term, rules.learnTermFromRefusal);
   };
   fixture.beginCase(
-    'n1 has voted. The other nodes are already in the term that its PreVote proposes, and refuse it.',
+    "n1 has voted in its current term. The other nodes are already in the term that n1's PreVote proposes, so they refuse the pre-vote.",
   );
   mutePeers(fixture);
   const term = await expectPreVotes(fixture, fixture.term, rules.askBeforeCampaigning);
@@ -150,7 +150,7 @@ export async function learnsTheNextTerm(fixture: Fixture): Promise<void> {
   await expectVote(fixture, n3, term, rules.learnTermFromRefusal);
 
   fixture.beginCase(
-    'n1 learns a later term from a refused pre-vote, uses it in a reply, and crashes.',
+    'n1 learns of a later term from a refused pre-vote. It sends a reply that carries that term, and then crashes.',
   );
   fixture.checker.blame(rules.saveTerm, ...termSymptoms);
   n2.term = term;

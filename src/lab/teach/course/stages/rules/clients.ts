@@ -32,7 +32,7 @@ export const keyValueStore: StageRule = {
   name: 'key-value-store',
   stage: 1,
   text: '`read`, `write` and `cas` operate on one map. A missing key returns error 20, and a `cas` whose `from` does not match returns error 22.',
-  harm: 'Clients read values that nobody wrote, or lose an update.',
+  harm: 'Clients read values that nobody wrote, or their updates are lost.',
   paper: '§2',
   guide: 'guide/01-why-consensus.md#agree-on-a-list-not-on-the-data',
   hints: [
@@ -52,7 +52,7 @@ export const answerAfterCommit: StageRule = {
   hints: [
     'Store the request under the index of its entry, and reply when you apply that index.',
     'Evaluate a `cas` when you apply it, not when it arrives.',
-    'If you already reply on apply, you commit too early: count only entries that a follower has acknowledged.',
+    'If you already reply only when you apply the entry, then you commit too early. Count a follower only after it has acknowledged the entry.',
   ],
 };
 
@@ -60,7 +60,7 @@ export const applyInOrder: StageRule = {
   name: 'apply-in-order',
   stage: 8,
   text: 'A node applies every committed entry once, in the order of the log, and gives each client the result of its own entry.',
-  harm: "The nodes' maps differ, so a client's write vanishes when the leader changes.",
+  harm: "The nodes' key-value maps diverge, so a client's write disappears when the leader changes.",
   paper: '§5.3',
   guide: 'guide/01-why-consensus.md#agree-on-a-list-not-on-the-data',
   hints: [
@@ -113,7 +113,7 @@ export const serveForwarded: StageRule = {
 export const answerWithoutLeader: StageRule = {
   name: 'answer-without-leader',
   stage: 9,
-  text: 'A node that knows no leader answers with error 11, or keeps the request until it knows one.',
+  text: 'A node that knows no leader answers a client request with error 11, or queues the request until it knows a leader.',
   harm: 'The client times out, and cannot know that its command was not executed.',
   paper: '§8',
   guide: 'guide/01-why-consensus.md#what-is-promised-and-what-is-not',
@@ -127,7 +127,7 @@ export const clientsKeepTimer: StageRule = {
   name: 'clients-keep-timer',
   stage: 9,
   text: "A client's request does not reset the election timer.",
-  harm: 'After the leader has crashed, busy clients keep every follower from campaigning, and none is served.',
+  harm: 'After the leader crashes, a steady stream of client requests keeps every follower from campaigning, so no client is served.',
   paper: '§5.2',
   guide: 'guide/09-time.md#how-long-to-wait-for-a-leader',
   hints: [
@@ -139,13 +139,13 @@ export const clientsKeepTimer: StageRule = {
 export const answerOwnEntry: StageRule = {
   name: 'answer-own-entry',
   stage: 9,
-  text: 'A client gets a result only if its own entry is committed, not another at the same index.',
+  text: 'A client gets a result only if its own entry is committed, and not if a different entry is committed at the same index.',
   harm: 'The client is told that its write has succeeded, but the write is gone.',
   paper: '§8',
   guide: 'guide/04-commitment.md#how-nodes-learn-of-a-commit',
   hints: [
     'Your node was deposed while a client waited for its entry to commit. Which entry is at that index now?',
-    'Remember the term with each waiting request, and compare it with that of the entry that you apply. An equal command or `msg_id` proves nothing, and neither does your role.',
+    "Store the entry's term with each waiting request, and compare it with the term of the entry that you apply. Comparing the command or `msg_id`, or checking your role, is not enough.",
   ],
 };
 
@@ -153,7 +153,7 @@ export const definiteMeansNever: StageRule = {
   name: 'definite-means-never',
   stage: 9,
   text: 'Error 11 is only for a command that has not taken effect and never will.',
-  harm: 'The client believes that its write has failed, and then others read it.',
+  harm: 'The client believes that its write has failed, but other clients can later read the written value.',
   paper: '§8',
   guide: 'guide/01-why-consensus.md#what-is-promised-and-what-is-not',
   hints: [
@@ -167,7 +167,7 @@ export const submitOnce: StageRule = {
   name: 'submit-once',
   stage: 9,
   text: 'A node forwards or appends each command at most once.',
-  harm: 'The command is applied twice, and the second time overwrites a later write.',
+  harm: 'The command is applied twice, and its second execution overwrites a later write.',
   paper: '§8',
   guide: 'guide/01-why-consensus.md#what-is-promised-and-what-is-not',
   hints: [
@@ -179,7 +179,7 @@ export const submitOnce: StageRule = {
 export const answerReads: StageRule = {
   name: 'answer-reads',
   stage: 10,
-  text: 'A leader that reaches a majority answers reads, even when nobody writes.',
+  text: 'A leader that can communicate with a majority answers reads, even when no client writes.',
   harm: 'A client that only reads waits forever.',
   paper: '§8',
   guide: 'guide/05-reads.md#read-index',
@@ -205,8 +205,8 @@ export const readCommittedOnly: StageRule = {
 export const noFollowerReads: StageRule = {
   name: 'no-follower-reads',
   stage: 10,
-  text: 'A follower does not answer a read from its own map.',
-  harm: 'A client misses a write that was acknowledged before the client sent its read.',
+  text: 'A follower does not answer a read from its own key-value map.',
+  harm: 'A read returns a stale value: it misses a write that was acknowledged before the read was sent.',
   paper: '§8',
   guide: 'guide/05-reads.md#what-a-read-must-see',
   hints: [
@@ -218,7 +218,7 @@ export const noFollowerReads: StageRule = {
 export const confirmLeadership: StageRule = {
   name: 'confirm-leadership',
   stage: 10,
-  text: 'A leader serves a read from its map only after a majority confirms that it was still the leader when the read arrived.',
+  text: 'A leader serves a read from its key-value map only after a majority confirms that it was still the leader when the read arrived.',
   harm: 'A deposed leader that is cut off returns old values, while the new leader acknowledges writes.',
   paper: '§8',
   guide: 'guide/05-reads.md#wrong-way-1-a-node-that-believes-it-leads-answers-at-once',
@@ -247,7 +247,7 @@ export const newLeaderReads: StageRule = {
   name: 'new-leader-reads',
   stage: 10,
   text: 'A new leader answers no read before it has committed an entry of its own term.',
-  harm: 'A client misses a write that the previous leader has acknowledged.',
+  harm: 'A read returns a stale value: it misses a write that the previous leader has acknowledged.',
   paper: '§8',
   guide: 'guide/05-reads.md#wrong-way-2-a-new-leader-answers-at-once',
   hints: [

@@ -32,12 +32,12 @@ export const saveLog: StageRule = {
   name: 'save-log',
   stage: 11,
   text: 'A node saves every change to its log, as follower and as leader, and restores the log after a restart.',
-  harm: 'An acknowledged write is on fewer nodes than the leader has counted, and gets lost.',
+  harm: 'An acknowledged write is stored on fewer nodes than the leader has counted, so it can be lost.',
   paper: '§5.3',
   guide: 'guide/08-durability.md#three-promises',
   hints: [
     'Find every place that appends or deletes entries. A log can change without getting longer, and it can get shorter. A no-op is an entry, too.',
-    'A leader counts itself, so it saves its entry before it commits it. This also applies to a single-node cluster.',
+    'A leader counts itself towards the majority, so it must save an entry before committing it. This also applies to a single-node cluster.',
   ],
 };
 
@@ -45,7 +45,7 @@ export const saveBeforeSending: StageRule = {
   name: 'save-before-sending',
   stage: 11,
   text: 'A node saves a change before it sends a message that depends on it.',
-  harm: 'A crash between the message and the save makes the node break a promise: it votes twice, or loses an acknowledged write.',
+  harm: 'If the node crashes after sending the message but before saving the change, it can vote twice, or lose an acknowledged write.',
   paper: '§5.2',
   guide: 'guide/08-durability.md#the-messages-are-inside-the-write',
   hints: [
@@ -85,7 +85,7 @@ export const rebuildState: StageRule = {
   name: 'rebuild-state',
   stage: 11,
   text: 'After a restart, a node applies its committed entries again, starting with the first.',
-  harm: "The node's map lacks writes, or has some that were never committed. Clients see the wrong data when the node becomes leader.",
+  harm: "The node's key-value map lacks committed writes, or contains uncommitted ones. Clients see the wrong data when the node becomes leader.",
   paper: '§5.3',
   guide: 'guide/08-durability.md#what-need-not-wait',
   hints: [
@@ -97,7 +97,7 @@ export const rebuildState: StageRule = {
 export const freshMessageIds: StageRule = {
   name: 'fresh-message-ids',
   stage: 11,
-  text: 'A restarted node does not mistake a reply to its previous process for a reply to a new request.',
+  text: 'A restarted node does not confuse a reply to a request from before the restart with a reply to a new request.',
   harm: "A client gets the result of another client's request, and relies on a write that has not happened.",
   paper: '§8',
   guide: 'guide/03-the-log.md#any-message-may-come-twice-late-or-never',

@@ -6,11 +6,11 @@ export const answerRequests: StageRule = {
   name: 'answer-requests',
   stage: 2,
   text: 'A node answers every request from a peer, even when it refuses.',
-  harm: 'The sender cannot tell a refusal from a lost message. It never learns the later term, and clients wait for it.',
+  harm: 'The sender cannot tell a refusal from a lost message, so it never learns of the later term. Meanwhile, its clients get no answer.',
   paper: '§5.1',
   guide: 'guide/02-terms-and-elections.md#an-election',
   hints: [
-    'Follow each path through your handler. Does every one end with an answer?',
+    'Follow each path through your handler. Does each path send a response?',
     "The answer goes to the sender of the request, and its `in_reply_to` is the request's `msg_id`.",
   ],
 };
@@ -32,7 +32,7 @@ export const refuseStaleTerm: StageRule = {
   name: 'refuse-stale-term',
   stage: 2,
   text: 'A node refuses its vote to a candidate from an earlier term.',
-  harm: "The node has forgotten how it voted in the earlier term. A second vote can elect a second leader, and the two overwrite each other's writes.",
+  harm: "The node no longer knows how it voted in the earlier term, so it may vote twice in that term. Two leaders can then be elected, and overwrite each other's writes.",
   paper: '§5.1',
   guide: 'guide/02-terms-and-elections.md#terms-are-rafts-clock',
   hints: [
@@ -45,7 +45,7 @@ export const termsNeverDecrease: StageRule = {
   name: 'terms-never-decrease',
   stage: 2,
   text: "Every message carries the sender's current term, which never decreases.",
-  harm: "A stale node never learns the current term, or a node votes again in an old term. Two leaders then lose each other's writes.",
+  harm: "A stale node never learns the current term, or a node votes again in an old term. Two leaders then overwrite each other's writes.",
   paper: '§5.1',
   guide: 'guide/02-terms-and-elections.md#terms-are-rafts-clock',
   hints: [
@@ -71,11 +71,11 @@ export const oneVotePerTerm: StageRule = {
   name: 'one-vote-per-term',
   stage: 2,
   text: 'A node votes for at most one candidate in a term.',
-  harm: 'Two candidates win the same term. They put different commands at one index, and an acknowledged write gets lost.',
+  harm: 'Two candidates win the same term. They store different commands at the same log index, and an acknowledged write is lost.',
   paper: '§5.2',
   guide: 'guide/02-terms-and-elections.md#why-a-term-has-only-one-leader',
   hints: [
-    'Do you record the vote when you grant it, and look at the record before you grant one?',
+    'Do you set `votedFor` when you grant a vote, and check it before you grant another?',
     'Only a later term clears `votedFor`. A message from the same term, a role change or elapsed time must not clear it.',
     'Compare the full node IDs: n2 is not n20.',
   ],
@@ -85,7 +85,7 @@ export const repeatVote: StageRule = {
   name: 'repeat-vote',
   stage: 2,
   text: 'A node grants its vote again if the same candidate repeats its request in the same term.',
-  harm: 'A single lost RequestVote response can make an election fail, while clients wait.',
+  harm: 'A single lost RequestVote response can make an election fail, and clients must wait for the next one.',
   paper: '§5.2',
   guide: 'guide/02-terms-and-elections.md#why-a-term-has-only-one-leader',
   hints: [
@@ -110,8 +110,8 @@ export const newTermNewVote: StageRule = {
 export const electionTimeout: StageRule = {
   name: 'election-timeout',
   stage: 3,
-  text: 'A follower or candidate starts an election when it has not heard from a leader for its timeout of 150 to 2,000 ms.',
-  harm: 'Without elections a dead leader is never replaced. With too many, no leader lasts. Either way clients wait.',
+  text: 'A follower or candidate starts an election when its election timeout (150 to 2,000 ms) passes without a message from a leader.',
+  harm: 'If the node never starts an election, a crashed leader is never replaced. If it starts elections too often, every leader is soon deposed. In both cases, clients are not served.',
   paper: '§5.2',
   guide: 'guide/09-time.md#how-long-to-wait-for-a-leader',
   hints: [
@@ -123,7 +123,7 @@ export const electionTimeout: StageRule = {
 export const campaignInNewTerm: StageRule = {
   name: 'campaign-in-new-term',
   stage: 3,
-  text: 'Each election has a new term, later than any that the candidate has been in.',
+  text: 'A candidate starts each election in a new term, later than any term that it has been in.',
   harm: 'Nodes have already voted in the old term, so the election fails or produces a second leader for that term.',
   paper: '§5.2',
   guide: 'guide/02-terms-and-elections.md#an-election',
@@ -137,7 +137,7 @@ export const askEveryone: StageRule = {
   name: 'ask-everyone',
   stage: 3,
   text: 'A candidate sends RequestVote to every other node, with its own ID as `candidateId`.',
-  harm: 'If the only nodes that the candidate asks are down, a healthy majority elects nobody, and clients wait.',
+  harm: 'If the candidate asks only nodes that are down, no leader is elected and no client is served, even though a majority is running.',
   paper: '§5.2',
   guide: 'guide/02-terms-and-elections.md#an-election',
   hints: [
@@ -149,8 +149,8 @@ export const askEveryone: StageRule = {
 export const randomTimeouts: StageRule = {
   name: 'random-timeouts',
   stage: 3,
-  text: 'A node chooses a new random timeout each time, and different nodes choose different ones.',
-  harm: 'Candidates that split the vote once split it again and again, and no client is served.',
+  text: 'A node chooses a new random election timeout each time it resets its timer, and different nodes choose different timeouts.',
+  harm: 'After a split vote, the candidates time out together and split the vote again. No leader is elected, so no client is served.',
   paper: '§5.2',
   guide: 'guide/09-time.md#how-long-to-wait-for-a-leader',
   hints: [
@@ -175,7 +175,7 @@ export const voteForYourself: StageRule = {
 export const winByMajority: StageRule = {
   name: 'win-by-majority',
   stage: 3,
-  text: 'A candidate leads only when more than half of all nodes have granted it their vote.',
+  text: 'A candidate becomes leader only when more than half of all nodes have voted for it.',
   harm: 'Both sides of a partition elect a leader, and the writes of one side get lost.',
   paper: '§5.2',
   guide: 'guide/02-terms-and-elections.md#why-a-term-has-only-one-leader',
@@ -189,7 +189,7 @@ export const countVotersOnce: StageRule = {
   name: 'count-voters-once',
   stage: 3,
   text: 'A vote counts once, however often it arrives.',
-  harm: "A candidate wins with a minority. Two leaders of one term then overwrite each other's writes.",
+  harm: "A candidate wins with the votes of only a minority. Two leaders of the same term then overwrite each other's writes.",
   paper: '§5.2',
   guide: 'guide/02-terms-and-elections.md#why-a-term-has-only-one-leader',
   hints: [
@@ -202,7 +202,7 @@ export const countCurrentVotes: StageRule = {
   name: 'count-current-votes',
   stage: 3,
   text: 'A vote counts only in its own term, and only while the node still campaigns in that term.',
-  harm: "The votes of an election that is over make the node lead a term that it has not won. Two leaders then overwrite each other's writes.",
+  harm: "Late votes from an earlier election make the node the leader of a term that it has not won. Two leaders then overwrite each other's writes.",
   paper: '§5.2',
   guide: 'guide/02-terms-and-elections.md#2-a-vote-that-comes-late',
   hints: [
@@ -215,8 +215,8 @@ export const countCurrentVotes: StageRule = {
 export const announceVictory: StageRule = {
   name: 'announce-victory',
   stage: 3,
-  text: 'A candidate with the votes of a majority leads, and at once sends AppendEntries to every other node.',
-  harm: 'The other nodes time out and depose the winner, or nobody ever wins. Clients wait.',
+  text: 'A candidate that receives the votes of a majority becomes leader, and immediately sends AppendEntries to every other node.',
+  harm: 'Either no candidate ever wins, or the other nodes time out and depose the winner. Meanwhile, clients are not served.',
   paper: '§5.2',
   guide: 'guide/02-terms-and-elections.md#an-election',
   hints: [
@@ -233,7 +233,7 @@ export const stepDown: StageRule = {
   paper: '§5.1',
   guide: 'guide/02-terms-and-elections.md#terms-are-rafts-clock',
   hints: [
-    'Responses carry a term, too. Do you look at it?',
+    'Responses carry a term, too. Do you check it?',
     'A later term changes three things: the term, the vote and the role. A follower counts no votes.',
   ],
 };
@@ -242,7 +242,7 @@ export const voteRestartsTimer: StageRule = {
   name: 'vote-restarts-timer',
   stage: 3,
   text: 'A node resets its election timer when it grants a vote.',
-  harm: 'The node campaigns against the node that it has just elected, and clients wait for another election.',
+  harm: 'The node campaigns against the candidate that it has just voted for, and clients must wait for another election.',
   paper: '§5.2',
   guide: 'guide/09-time.md#how-long-to-wait-for-a-leader',
   hints: [
@@ -254,7 +254,7 @@ export const voteRestartsTimer: StageRule = {
 export const refusalKeepsTimer: StageRule = {
   name: 'refusal-keeps-timer',
   stage: 3,
-  text: 'A node does not reset its election timer for a candidate that it refuses, or for a deposed leader.',
+  text: 'A node does not reset its election timer when it refuses a candidate, or when it hears from a deposed leader.',
   harm: 'A node that cannot win keeps the others from campaigning, and no client is served.',
   paper: '§5.2',
   guide: 'guide/09-time.md#how-long-to-wait-for-a-leader',
@@ -269,7 +269,7 @@ export const sendHeartbeats: StageRule = {
   name: 'send-heartbeats',
   stage: 4,
   text: 'A leader sends AppendEntries to every follower at least every 100 ms, even when it has no new entries.',
-  harm: 'Followers assume that the leader has crashed and start elections, while clients wait.',
+  harm: 'Followers assume that the leader has crashed, and start elections. Clients are not served during those elections.',
   paper: '§5.2',
   guide: 'guide/09-time.md#how-long-to-wait-for-a-leader',
   hints: [
@@ -281,8 +281,8 @@ export const sendHeartbeats: StageRule = {
 export const leaderKeepsLeading: StageRule = {
   name: 'leader-keeps-leading',
   stage: 4,
-  text: 'A leader that reaches a majority remains leader until it sees a later term.',
-  harm: 'A healthy cluster holds election after election, and requests fail in each.',
+  text: 'A leader that can communicate with a majority remains leader until it sees a later term.',
+  harm: 'A healthy cluster keeps holding elections, and client requests fail during each of them.',
   paper: '§5.2',
   guide: 'guide/09-time.md#how-long-to-wait-for-a-leader',
   hints: [
@@ -295,7 +295,7 @@ export const acceptLeader: StageRule = {
   name: 'accept-leader',
   stage: 4,
   text: 'A node accepts the leader of its own or a later term, regardless of which candidate it voted for.',
-  harm: 'The leader cannot replicate to this follower. If several followers do this, no write can be committed.',
+  harm: 'The leader cannot replicate to this follower. If several followers reject the leader, no write can be committed.',
   paper: '§5.2',
   guide: 'guide/02-terms-and-elections.md#terms-are-rafts-clock',
   hints: [
@@ -321,7 +321,7 @@ export const refuseStaleLeader: StageRule = {
   name: 'refuse-stale-leader',
   stage: 4,
   text: 'A node refuses AppendEntries from an earlier term, and changes nothing because of it.',
-  harm: "Accepting a deposed leader's request overwrites acknowledged writes. Stepping down for it interrupts an election or a healthy leader, and clients wait.",
+  harm: "If the node accepts a deposed leader's request, acknowledged writes are overwritten. If the request makes the node step down, it interrupts an election or a healthy leader, and clients must wait.",
   paper: '§5.1',
   guide: 'guide/02-terms-and-elections.md#terms-are-rafts-clock',
   hints: [
@@ -334,7 +334,7 @@ export const candidateYields: StageRule = {
   name: 'candidate-yields',
   stage: 4,
   text: 'A candidate that hears from the leader of its own term becomes a follower.',
-  harm: 'The node acts as if its term had no leader. It refuses the winner or keeps campaigning, while its clients wait.',
+  harm: 'The node acts as if its term had no leader: it rejects the elected leader or keeps campaigning, so its clients are not served.',
   paper: '§5.2',
   guide: 'guide/02-terms-and-elections.md#an-election',
   hints: [
@@ -347,12 +347,12 @@ export const leaderStepsDown: StageRule = {
   name: 'leader-steps-down',
   stage: 4,
   text: 'A leader that sees a later term, in a request or in a response, becomes a follower, and resets its election timer.',
-  harm: 'If the deposed leader keeps leading, it overwrites the writes of the real leader. If it campaigns at once, it deposes that leader, and clients wait.',
+  harm: 'If the deposed leader keeps leading, it overwrites the writes of the new leader. If it campaigns immediately, it deposes the new leader, and clients must wait for an election.',
   paper: '§5.1',
   guide: 'guide/02-terms-and-elections.md#terms-are-rafts-clock',
   hints: [
     'Look at the term of every response, before you look at `success`.',
     'A later term also changes the role. Do you check the role before sending heartbeats?',
-    "A leader's election deadline dates from before its election, so it may have expired. Reset the timer when you step down.",
+    "A leader's election deadline was last set before it won, so that deadline may have passed. Reset the timer when you step down.",
   ],
 };

@@ -9,7 +9,7 @@ export const copyTheMap: StageRule = {
   name: 'copy-the-map',
   stage: 13,
   text: 'A snapshot holds the key-value map as of its last included index. Applying later entries must not change the snapshot.',
-  harm: 'A node that starts from the snapshot applies entries twice. A cas that has failed then succeeds, and the maps differ.',
+  harm: "A node that restores the snapshot applies some entries twice. A `cas` that failed the first time can succeed the second time, so the nodes' key-value maps diverge.",
   paper: '§7',
   guide: 'guide/06-snapshots.md#taking-a-snapshot',
   hints: [
@@ -47,7 +47,7 @@ export const sendSnapshot: StageRule = {
 export const installSnapshot: StageRule = {
   name: 'install-snapshot',
   stage: 13,
-  text: "A follower replaces its map and its log with the current leader's snapshot, and responds.",
+  text: "A follower replaces its key-value map and its log with the current leader's snapshot, and sends a response.",
   harm: 'The follower lacks writes, or has some that were never committed. Clients see the wrong data when it becomes leader.',
   paper: '§7',
   guide: 'guide/06-snapshots.md#what-the-receiver-keeps',
@@ -61,7 +61,7 @@ export const keepChunksApart: StageRule = {
   name: 'keep-chunks-apart',
   stage: 13,
   text: 'A follower installs a snapshot only when it has every chunk. It ignores duplicates, and never mixes chunks of different snapshots.',
-  harm: 'The follower crashes, or its map is corrupted. When it becomes leader, clients read stale or missing values.',
+  harm: 'The follower crashes, or its key-value map is corrupted. When it becomes leader, clients read stale or missing values.',
   paper: '§7',
   guide: 'guide/06-snapshots.md#sending-a-snapshot',
   hints: [
@@ -74,7 +74,7 @@ export const keepChunksApart: StageRule = {
 export const refuseStaleSnapshot: StageRule = {
   name: 'refuse-stale-snapshot',
   stage: 13,
-  text: 'A node answers an InstallSnapshot from an earlier term with its own term, and changes nothing.',
+  text: 'If an InstallSnapshot is from an earlier term, the node replies with its current term, and changes nothing.',
   harm: 'A deposed leader deletes entries that the current leader has counted towards a majority.',
   paper: '§7',
   guide: 'guide/06-snapshots.md#what-the-receiver-keeps',
@@ -84,7 +84,7 @@ export const refuseStaleSnapshot: StageRule = {
 export const snapshotHasTerm: StageRule = {
   name: 'snapshot-has-term',
   stage: 13,
-  text: 'InstallSnapshot and its response change terms, roles and the election timer as AppendEntries and its response do.',
+  text: 'InstallSnapshot requests and responses affect the term, the role and the election timer in the same way as AppendEntries requests and responses.',
   harm: 'A follower that is catching up deposes its leader, or a deposed leader fails to step down.',
   paper: '§7',
   guide: 'guide/06-snapshots.md#what-the-receiver-keeps',
@@ -98,11 +98,11 @@ export const deleteConflictingLog: StageRule = {
   name: 'delete-conflicting-log',
   stage: 13,
   text: "When it installs a snapshot, a follower discards its whole log unless the log contains the snapshot's last index with the same term.",
-  harm: 'Entries from a deposed leader remain in the log after the snapshot. If the node becomes leader, it commits them.',
+  harm: 'Entries from a deposed leader remain in the log, at indexes beyond the snapshot. If the node becomes leader, it commits those entries.',
   paper: '§7',
   guide: 'guide/06-snapshots.md#what-the-receiver-keeps',
   hints: [
-    'Your log may be longer than the snapshot, and still conflict with it. What becomes of the entries after it?',
+    "Your log may be longer than the snapshot, and still conflict with it. What happens to the entries after the snapshot's last index?",
     'Compare `lastIncludedTerm` with the term of your entry at `lastIncludedIndex`, before you change either.',
   ],
 };
@@ -111,7 +111,7 @@ export const ignoreLateSnapshot: StageRule = {
   name: 'ignore-late-snapshot',
   stage: 13,
   text: 'A node ignores a snapshot whose last index it has already committed.',
-  harm: 'The map reverts to an older state, and lacks writes that clients have seen.',
+  harm: 'The key-value map reverts to an older state, and lacks writes that clients have seen.',
   paper: '§7',
   guide: 'guide/06-snapshots.md#what-the-receiver-keeps',
   hints: [
@@ -125,7 +125,7 @@ export const keepLaterEntries: StageRule = {
   name: 'keep-later-entries',
   stage: 13,
   text: "If a follower has a snapshot's last entry, it keeps the entries after it. A delayed message never removes entries.",
-  harm: 'An acknowledged write is on fewer nodes than the leader has counted, and gets lost.',
+  harm: 'An acknowledged write is stored on fewer nodes than the leader has counted, so it can be lost.',
   paper: '§7',
   guide: 'guide/06-snapshots.md#what-the-receiver-keeps',
   hints: [
@@ -138,21 +138,21 @@ export const indexesGoOn: StageRule = {
   name: 'indexes-go-on',
   stage: 13,
   text: "Compaction does not change log indexes. The snapshot's index and term are used in place of the last deleted entry.",
-  harm: 'A node with an outdated log wins an election, or entries land at a wrong index. Writes get lost.',
+  harm: 'A node with an outdated log wins an election, or entries are stored at the wrong indexes. In both cases, writes are lost.',
   paper: '§7',
   guide: 'guide/06-snapshots.md#a-state-instead-of-a-history',
   hints: [
     'Find every use of the length of the log, and of a position in it.',
     'The log may be empty now, although its last index and term are not 0.',
     'From the second `compact` on, the position of an entry in your list is its index minus the last index of the previous snapshot.',
-    '`compact` changes only the log and the snapshot. Waiting clients, `nextIndex` and `matchIndex` keep their indexes.',
+    '`compact` changes only the log and the snapshot. It does not change `nextIndex`, `matchIndex`, or the indexes for which clients are waiting.',
   ],
 };
 
 export const saveSnapshot: StageRule = {
   name: 'save-snapshot',
   stage: 13,
-  text: 'A node saves a snapshot with the compacted log before it answers, and restores both after a restart.',
+  text: 'A node saves its snapshot together with the compacted log before it responds, and restores both after a restart.',
   harm: 'The writes in the snapshot are lost in a crash.',
   paper: '§7',
   guide: 'guide/06-snapshots.md#taking-a-snapshot',
@@ -166,7 +166,7 @@ export const askBeforeCampaigning: StageRule = {
   name: 'ask-before-campaigning',
   stage: 14,
   text: 'When its timer expires, a node keeps its term and its vote, and sends every peer a PreVote for the term of its next election.',
-  harm: 'A node that was cut off deposes a healthy leader, and clients wait for an election. A node that clears its vote can elect a second leader.',
+  harm: 'A node that was cut off deposes a healthy leader, and clients wait for an election. A node that clears its vote can vote twice in a term, so two leaders can be elected.',
   paper: null,
   guide: 'guide/02-terms-and-elections.md#three-rules-against-disruption',
   hints: [
@@ -178,7 +178,7 @@ export const askBeforeCampaigning: StageRule = {
 export const countPreVotes: StageRule = {
   name: 'count-pre-votes',
   stage: 14,
-  text: 'A node campaigns when a majority has granted its pre-vote, unless it has heard from a leader since. A pre-vote does not count as a vote.',
+  text: 'A node campaigns once a majority has granted its pre-vote, unless it has heard from a leader since it sent PreVote. A pre-vote does not count as a vote.',
   harm: 'A minority deposes a healthy leader, or no leader is elected.',
   paper: null,
   guide: 'guide/02-terms-and-elections.md#three-rules-against-disruption',
@@ -206,7 +206,7 @@ export const countCurrentPreVotes: StageRule = {
 export const learnTermFromRefusal: StageRule = {
   name: 'learn-term-from-refusal',
   stage: 14,
-  text: 'A node adopts a later term from a refused pre-vote.',
+  text: 'A node adopts the term of a response that refuses its PreVote, if that term is later than its own.',
   harm: 'The only node that could win keeps proposing a stale term, and no leader is ever elected.',
   paper: null,
   guide: 'guide/02-terms-and-elections.md#three-rules-against-disruption',
@@ -246,7 +246,7 @@ export const preVoteChangesNothing: StageRule = {
   name: 'pre-vote-changes-nothing',
   stage: 14,
   text: 'A PreVote changes neither the term, nor the vote, nor the timer of its receiver.',
-  harm: 'A PreVote alone deposes a leader, or delays an election.',
+  harm: 'A mere PreVote request can depose a leader, or delay an election.',
   paper: null,
   guide: 'guide/02-terms-and-elections.md#three-rules-against-disruption',
   hints: [

@@ -6,12 +6,12 @@ export const consistencyCheck: StageRule = {
   name: 'consistency-check',
   stage: 5,
   text: 'A follower refuses AppendEntries unless it has an entry with the term `prevLogTerm` at `prevLogIndex`.',
-  harm: 'The leader believes that the logs agree. The nodes apply different commands, and clients see writes appear and disappear.',
+  harm: "The leader wrongly believes that the follower's log matches its own. The nodes apply different commands, and clients see writes appear and disappear.",
   paper: '§5.3',
   guide: 'guide/03-the-log.md#the-consistency-check',
   hints: [
     'There are two reasons to refuse AppendEntries: the entry at `prevLogIndex` is missing, or it has a different term. Both apply to heartbeats, too.',
-    'Indexes begin at 1. If your list begins at 0, entry `prevLogIndex` is one place earlier.',
+    'Log indexes begin at 1. If your array is indexed from 0, the entry at `prevLogIndex` is at position `prevLogIndex` - 1.',
   ],
 };
 
@@ -19,7 +19,7 @@ export const storeEntries: StageRule = {
   name: 'store-entries',
   stage: 5,
   text: 'A follower accepts a request that matches its log, and stores the entries after `prevLogIndex`.',
-  harm: 'The leader counts a copy that does not exist, or cannot replicate the entry. A write gets lost, or is never answered.',
+  harm: 'The leader either counts a follower that has not stored the entry, or cannot replicate the entry at all. The write is then lost, or its client gets no answer.',
   paper: '§5.3',
   guide: 'guide/03-the-log.md#the-consistency-check',
   hints: [
@@ -32,7 +32,7 @@ export const storeOnce: StageRule = {
   name: 'store-once',
   stage: 5,
   text: 'A follower does not append an entry that it already has.',
-  harm: 'The command is stored at two indexes on this node, so it is applied twice, and the nodes differ.',
+  harm: 'The node stores the command at two indexes and applies it twice, so its state diverges from that of the other nodes.',
   paper: '§5.3',
   guide: 'guide/03-the-log.md#any-message-may-come-twice-late-or-never',
   hints: [
@@ -58,7 +58,7 @@ export const describeOwnLog: StageRule = {
   name: 'describe-own-log',
   stage: 5,
   text: "`prevLogIndex` and `prevLogTerm` identify the leader's entry just before `entries`.",
-  harm: 'Followers refuse forever, or store commands at wrong indexes. Clients wait, or see different data on different nodes.',
+  harm: 'Followers refuse every AppendEntries, or store commands at the wrong indexes. Clients then get no answer, or see different data on different nodes.',
   paper: '§5.3',
   guide: 'guide/03-the-log.md#the-consistency-check',
   hints: [
@@ -70,8 +70,8 @@ export const describeOwnLog: StageRule = {
 export const leaderAppendOnly: StageRule = {
   name: 'leader-append-only',
   stage: 6,
-  text: 'A leader never changes or deletes an entry of its log, and sends each as it was stored.',
-  harm: 'Two different commands have the same index and term, so the consistency check misses a difference, and the nodes diverge.',
+  text: 'A leader never changes or deletes an entry of its log, and sends each entry to its followers unchanged.',
+  harm: 'Two entries have the same index and term but different commands. The consistency check cannot detect this, so the nodes diverge.',
   paper: '§5.3',
   guide: 'guide/03-the-log.md#the-log-matching-property',
   hints: [
@@ -96,12 +96,12 @@ export const resendLostEntries: StageRule = {
 export const moveBehindRequest: StageRule = {
   name: 'move-behind-request',
   stage: 5,
-  text: 'A successful response sets `nextIndex` to just after the entries of its request, even if they are acknowledged more than once.',
+  text: "After a successful response, the leader sets `nextIndex` to the index after the request's last entry, even if those entries are acknowledged more than once.",
   harm: 'The leader skips entries that the follower lacks. If it counts them as replicated, it acknowledges a write that can get lost.',
   paper: '§5.3',
   guide: 'guide/03-the-log.md#any-message-may-come-twice-late-or-never',
   hints: [
-    'Two requests may carry the same entries, and both succeed. Where is `nextIndex` then?',
+    'Two requests may carry the same entries, and both may succeed. What is the value of `nextIndex` after both responses?',
     'Do not add the number of entries to `nextIndex`. Set it from `prevLogIndex` and the entries of the request that has succeeded.',
   ],
 };
@@ -123,7 +123,7 @@ export const advertiseLastEntry: StageRule = {
   name: 'advertise-last-entry',
   stage: 5,
   text: "RequestVote carries the index and the term of the candidate's last entry.",
-  harm: 'Voters compare their logs with the wrong last index or term. A candidate wins without an acknowledged write and erases it, or nobody wins.',
+  harm: 'Voters use the wrong index or term when they compare logs. Either no candidate wins, or a candidate that lacks an acknowledged write wins and erases that write.',
   paper: '§5.4.1',
   guide: 'guide/02-terms-and-elections.md#who-may-win',
   hints: [
@@ -135,12 +135,12 @@ export const advertiseLastEntry: StageRule = {
 export const deleteConflicts: StageRule = {
   name: 'delete-conflicts',
   stage: 6,
-  text: 'A follower deletes an entry that conflicts with a new one, and all that follow it.',
+  text: 'When an existing entry conflicts with a new entry, a follower deletes the existing entry and all entries after it.',
   harm: 'Commands of a deposed leader stay in the log and are applied. Clients see writes that were never committed.',
   paper: '§5.3',
   guide: 'guide/03-the-log.md#the-consistency-check',
   hints: [
-    'Compare the term of each entry of the request with that of your entry at the same index. Any other term is a conflict, whatever the commands are.',
+    'Compare the term of each entry in the request with the term of your entry at the same index. If the terms differ, the entries conflict, even if their commands are equal.',
     'Truncate the log at the first conflict. Overwriting is not enough: old entries after the new ones must be deleted too.',
   ],
 };
@@ -149,7 +149,7 @@ export const deleteOnlyConflicts: StageRule = {
   name: 'delete-only-conflicts',
   stage: 6,
   text: 'A follower deletes entries only if one of them conflicts with an entry in the request.',
-  harm: 'The leader has counted the deleted entries as replicated. A write that it has acknowledged is no longer on a majority, and can get lost.',
+  harm: 'The leader has already counted the deleted entries as replicated. An acknowledged write is then no longer stored on a majority, and can be lost.',
   paper: '§5.3',
   guide: 'guide/03-the-log.md#any-message-may-come-twice-late-or-never',
   hints: [
@@ -162,7 +162,7 @@ export const honestMatchIndex: StageRule = {
   name: 'honest-match-index',
   stage: 6,
   text: 'If a response includes `matchIndex`, it equals `prevLogIndex` plus the number of entries in the request.',
-  harm: 'If `matchIndex` is too high, the leader counts a copy that does not exist, and a write can get lost. If it is too low, clients wait for a commit.',
+  harm: 'If `matchIndex` is too high, the leader counts entries that the follower does not have, and a write can be lost. If it is too low, commits are delayed, and clients wait.',
   paper: '§5.3',
   guide: 'guide/03-the-log.md#the-consistency-check',
   hints: [
@@ -175,7 +175,7 @@ export const backUp: StageRule = {
   name: 'back-up',
   stage: 6,
   text: 'When a follower refuses, the leader tries an earlier index, until the logs agree and the follower has all entries.',
-  harm: 'The follower never catches up. With a few such followers, no write is committed.',
+  harm: 'The follower never catches up. If this happens to several followers, no write can be committed.',
   paper: '§5.3',
   guide: 'guide/03-the-log.md#where-to-begin',
   hints: [
@@ -202,12 +202,12 @@ export const ignoreOldResults: StageRule = {
   name: 'ignore-old-results',
   stage: 6,
   text: 'A node ignores a response to a request from an earlier term, even if the response carries the current term.',
-  harm: 'The node crashes, or acts on outdated information about a log or an election. Clients wait, or lose writes.',
+  harm: 'The node crashes, or acts on outdated information about a log or an election. Clients then get no answer, or their writes are lost.',
   paper: '§5.1',
   guide: 'guide/03-the-log.md#3-an-answer-from-another-term',
   hints: [
     'A peer refuses an old request with its own term, which may be your current one. So the term of the response is not enough.',
-    'Remember the term of each request by its `msg_id`. Ignore a response if that term is over, if you do not know the request, or if your role has changed.',
+    'Store the term of each request under its `msg_id`. Ignore a response if its request was sent in an earlier term, if you do not know the request, or if your role has changed.',
     'The optional fields of a stale response may be missing, or name an index that your log no longer has.',
   ],
 };
@@ -216,7 +216,7 @@ export const electionRestriction: StageRule = {
   name: 'election-restriction',
   stage: 7,
   text: 'A node refuses its vote to a candidate whose log is less up to date than its own.',
-  harm: 'A candidate wins without a committed entry, and erases an acknowledged write on all nodes.',
+  harm: 'A candidate that lacks a committed entry wins the election, and then erases that acknowledged write from all nodes.',
   paper: '§5.4.1',
   guide: 'guide/02-terms-and-elections.md#who-may-win',
   hints: [
@@ -229,7 +229,7 @@ export const voteForUpToDate: StageRule = {
   name: 'vote-for-up-to-date',
   stage: 7,
   text: 'A node that has not voted yet grants its vote to a candidate whose log is at least as up to date as its own.',
-  harm: 'The only nodes that could win are refused, and no client is served.',
+  harm: 'Even the candidates with up-to-date logs get no votes, so no leader is elected and no client is served.',
   paper: '§5.4.1',
   guide: 'guide/02-terms-and-elections.md#who-may-win',
   hints: [
@@ -242,7 +242,7 @@ export const refusalKeepsVote: StageRule = {
   name: 'refusal-keeps-vote',
   stage: 7,
   text: 'A node that refuses a candidate can still vote for another in that term.',
-  harm: 'A candidate that cannot win spoils the election for one that can, and clients wait.',
+  harm: 'A candidate that cannot win uses up the votes that another candidate needs, and clients must wait for another election.',
   paper: '§5.2',
   guide: 'guide/02-terms-and-elections.md#who-may-win',
   hints: [
@@ -255,11 +255,11 @@ export const commitByMajority: StageRule = {
   name: 'commit-by-majority',
   stage: 8,
   text: 'A leader commits an entry only when more than half of all nodes have acknowledged it.',
-  harm: 'A leader can be elected without the entry, and erases a write that a client was told had succeeded.',
+  harm: 'A node that lacks the entry can become leader, and erase a write that was already acknowledged to a client.',
   paper: '§5.3',
   guide: 'guide/04-commitment.md#the-rule',
   hints: [
-    'Count the nodes whose `matchIndex` reaches the index, and yourself. In a cluster of 4 or 5 nodes, a majority is 3.',
+    "Count yourself, and every follower whose `matchIndex` is at least the entry's index. In a cluster of 4 or 5 nodes, a majority is 3.",
     '`matchIndex` begins at 0, and only a successful response raises it. If you count responses instead, a duplicated response is counted twice.',
     'If you sort the indexes, sort them as numbers: as strings, 10 comes before 9.',
   ],
@@ -269,13 +269,13 @@ export const matchWhatWasSent: StageRule = {
   name: 'match-what-was-sent',
   stage: 8,
   text: 'A successful response acknowledges the entries of the request that it answers, and no later ones.',
-  harm: 'The leader counts a copy that does not exist, and acknowledges a write that can get lost.',
+  harm: 'The leader counts a follower that does not have the entry, and acknowledges a write that can still be lost.',
   paper: '§5.3',
   guide: 'guide/03-the-log.md#any-message-may-come-twice-late-or-never',
   hints: [
     'Your log and `nextIndex` may have changed since you sent that request.',
     'Use `prevLogIndex` plus the number of entries of that particular request, or the `matchIndex` of the response.',
-    'Two requests may carry the same entries. If you add their number to `nextIndex` or `matchIndex`, you count them twice.',
+    'Two requests may carry the same entries. If you add the number of entries to `nextIndex` or `matchIndex` for each response, you count those entries twice.',
   ],
 };
 
@@ -296,7 +296,7 @@ export const commitOwnTerm: StageRule = {
   name: 'commit-own-term',
   stage: 8,
   text: 'A leader counts replicas only to commit entries from its own term. Earlier entries are committed indirectly.',
-  harm: 'A node whose last entry has a later term can still be elected and overwrite the entry, after clients have seen its effect.',
+  harm: 'An entry from an earlier term can still be overwritten after clients have seen its effect, because a node whose last entry has a later term can be elected.',
   paper: '§5.4.2',
   guide: 'guide/04-commitment.md#figure-8-acted-out',
   hints: [
@@ -309,14 +309,14 @@ export const advanceCommit: StageRule = {
   name: 'advance-commit',
   stage: 8,
   text: 'A leader commits an entry of its term once a majority has it, tells the followers, and answers the client.',
-  harm: 'Clients wait forever, or as long as one node is down.',
+  harm: 'Clients wait for an answer forever, or for as long as any single node is down.',
   paper: '§5.3',
   guide: 'guide/04-commitment.md#the-rule',
   hints: [
     'Count yourself, and do not wait for all followers. When you search for an index to commit, skip over entries from earlier terms.',
     'After each successful response, look for the highest index that you can commit. Apply all entries up to that index, and send it as `leaderCommit`.',
-    'If the entry is committed, find its client by the index. Different clients use the same `msg_id`s.',
-    'If committing fails only from index 10 on, you compare or sort indexes as strings.',
+    'When an entry is committed, look up its waiting client by log index, because different clients may use the same `msg_id`.',
+    'If commits fail only from index 10 on, your code compares or sorts indexes as strings.',
   ],
 };
 
@@ -337,7 +337,7 @@ export const followerCommit: StageRule = {
   name: 'follower-commit',
   stage: 8,
   text: 'A follower applies the committed entries, and no others: up to `leaderCommit`, but not beyond the last entry covered by the accepted request.',
-  harm: 'If a follower applies wrong entries, clients see wrong data when it leads. If it applies too few, it must catch up first, and clients wait.',
+  harm: 'If a follower applies the wrong entries, clients see wrong data once it becomes leader. If it applies too few, clients must wait for it to catch up when it becomes leader.',
   paper: '§5.3',
   guide: 'guide/03-the-log.md#2-believe-the-heartbeat',
   hints: [

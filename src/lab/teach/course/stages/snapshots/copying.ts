@@ -71,7 +71,7 @@ async function installsCapturedSnapshot(
   const snapshot = snapshots.get(origin);
   if (snapshot === undefined || snapshot.log.length === 0) return;
   fixture.beginCase(
-    `Another process of your program has ${origin} a snapshot of write(1, 1), and applied cas(1, 2, 3), which fails, and cas(1, 1, 2). That process sent the snapshot only after applying both. n1 receives the snapshot and the entries that follow it. Then n1 becomes leader.`,
+    `Another process of your program has ${origin} a snapshot that contains write(1, 1). It sent that snapshot only after applying two more entries: cas(1, 2, 3), which fails, and cas(1, 1, 2). n1 receives the snapshot and the entries that follow it. Then n1 becomes leader.`,
   );
   fixture.checker.blame(rules.installSnapshot, ...logSymptoms);
   const n2 = makeLeader(fixture, fixture.peer(2), [

@@ -213,7 +213,7 @@ function installsOver(
 
 async function installsTwice(fixture: Fixture): Promise<void> {
   fixture.beginCase(
-    'n1 gets a snapshot of two no-ops, applies write(1, 1), and gets a snapshot with write(1, 2). The entry after the second snapshot is replaced later. Then n1 becomes leader.',
+    'n1 installs a snapshot of two no-ops, applies write(1, 1), and installs a second snapshot that includes write(1, 2). A new leader then puts a different entry after that snapshot. Then n1 becomes leader.',
   );
   const commands = [null, null, write(1, 1), write(1, 2), write(2, 1)];
   const log = commands.map((command) => ({ term: 1, command }));
@@ -279,7 +279,7 @@ async function followsSnapshots(fixture: Fixture, snapshot: Snapshot): Promise<v
   const [n2, n3] = [fixture.peer(2), fixture.peer(3)];
   const roleSymptoms = [rules.heartbeatRestartsTimer, rules.stepDown, rules.leaderStepsDown];
   fixture.beginCase(
-    'The responses from n1 get lost, so the leader n2 sends nothing but its snapshot.',
+    "n1's responses are lost, so the leader n2 keeps resending its snapshot, and sends no heartbeats.",
   );
   fixture.checker.blame(rules.snapshotHasTerm, ...roleSymptoms);
   commit(fixture, makeLeader(fixture, n2, snapshot.log));
@@ -295,7 +295,9 @@ async function followsSnapshots(fixture: Fixture, snapshot: Snapshot): Promise<v
   await fixture.deliver(vote);
   await fixture.advance(maxDelayMs);
 
-  fixture.beginCase('n1 votes for n2, and gets its snapshot. n3 requests a vote in the same term.');
+  fixture.beginCase(
+    'n1 votes for n2, and then receives a snapshot from n2. n3 requests a vote in the same term.',
+  );
   fixture.checker.blame(rules.snapshotHasTerm, ...voteSymptoms);
   n3.log = [...n2.log];
   n2.term = await campaignAsPeer(fixture, n2, rules.newTermNewVote);

@@ -154,7 +154,7 @@ function delayLastResult(peer: Peer): void {
 
 export async function staleSnapshotResultConfirmsNoRead(fixture: Fixture): Promise<void> {
   fixture.beginCase(
-    'n1 is the leader, and the response to its snapshot for n3 is delayed. n2 and n3 elect n2, which commits a write. Then a client reads at n1.',
+    "n1 is the leader, and sends n3 a snapshot, but n3's response is delayed. n2 and n3 elect n2, which commits a write. Then a client sends a read to n1.",
   );
   const [n2, n3] = [fixture.peer(2), fixture.peer(3)];
   cut(fixture, [n3]);
@@ -209,7 +209,7 @@ export async function repairsAcrossSnapshot(fixture: Fixture): Promise<void> {
 
 export async function learnsTermFromResult(fixture: Fixture): Promise<void> {
   fixture.beginCase(
-    'n1 is the leader, and only the response to its InstallSnapshot has a later term.',
+    'n1 is the leader. It can learn of a later term only from the response to its InstallSnapshot.',
   );
   const [n2, n3] = [fixture.peer(2), fixture.peer(3)];
   await commitAndAwaitApply(fixture, await replicateLog(fixture, n2, logOf([1])));

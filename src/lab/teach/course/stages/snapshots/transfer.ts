@@ -121,7 +121,7 @@ export async function install(fixture: Fixture, leader: Peer, snapshot: Snapshot
   }
 }
 
-/** Elects the node, and checks by reads that its map reflects the committed log. */
+/** Elects the node, and sends it reads to check that its key-value map reflects the committed log. */
 export async function expectMap(fixture: Fixture, rule: Rule): Promise<void> {
   for (const peer of fixture.peers) peer.log = fixture.log.known;
   await elect(fixture);

@@ -87,7 +87,7 @@ function createFolding(): Step<Uint8Array> {
   const words = new BigInt64Array(span + partBytes / 8);
   const bytes = new Uint8Array(words.buffer);
   const word = (at: number): bigint => words[at] as bigint;
-  /** Updates `count` words starting at index `first`, XORing into each the five earlier words that fold onto it. */
+  /** Updates `count` words from index `first` on. Each is XORed with the five earlier words that fold onto it. */
   const add = (first: number, count: number): void => {
     for (let at = 0; at < count; at++) {
       words[first + at] =
@@ -111,7 +111,8 @@ function createFolding(): Step<Uint8Array> {
       add(span, length / 8);
       bytes.copyWithin(0, length, length + 8 * span);
     }
-    // The input's last `span` words become the result. Zero the block area so that they do not fold into each other.
+    // The last `span` words of the input become the result. They must not be folded into each other, so zero the part
+    // of the work buffer that held the input blocks.
     bytes.fill(0, 8 * span, 16 * span);
     folded.set(data.subarray(last, end));
     add(2 * span, span);

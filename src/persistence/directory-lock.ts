@@ -32,7 +32,7 @@ interface Claim {
   readonly nonce: number;
 }
 
-/** A lock file line that repeats an earlier line with this prefix cancels that attempt to take the lock. */
+/** To withdraw its attempt to take the lock, a process appends its line to the lock file again, with this prefix. */
 const withdrawnPrefix = '-';
 
 /** The lock file lines of all locks that this process holds or is acquiring. */
@@ -47,7 +47,10 @@ export class DirectoryLock {
   /** The byte offset of this process's line in the lock file. */
   #position: number;
   #repaired: FileDamage | null = null;
-  /** Whether another process has taken the lock. Stays true after it exits, as it may have changed the files. */
+  /**
+   * Whether another process has taken the lock. The flag stays true after that process exits, because the process may
+   * have changed the files.
+   */
   #isLost = false;
 
   private constructor(path: string, claim: Claim, socket: LivenessSocket | null, position: number) {
@@ -139,7 +142,10 @@ export class DirectoryLock {
     return true;
   }
 
-  /** Releases the lock. The lock file is removed before the liveness socket is closed, as `appendClaimAndFindHolder` requires. */
+  /**
+   * Releases the lock. The lock file must be removed before the liveness socket is closed, because
+   * `appendClaimAndFindHolder` relies on that order.
+   */
   async release(): Promise<void> {
     if (!heldClaims.has(nameOf(this.#claim))) return;
     if (this.isHeld()) await unlink(this.#path).catch(() => {});
@@ -259,7 +265,7 @@ async function isAlive(path: string, claim: Claim): Promise<boolean> {
 
 /** Checks by PID and start time whether a lock claimant is running. Used if it has no liveness socket. */
 function isRunning({ pid, startTime }: Claim): boolean {
-  // A claim by this process is stale here, because the caller has already looked for it in `heldClaims`.
+  // The caller did not find this claim in `heldClaims`, so if this process made the claim, it is stale.
   if (pid === process.pid && startTime === (startTimeOf(pid) ?? '')) return false;
   const now = startTimeOf(pid);
   return now === null ? processExists(pid) && startTime === '' : now === startTime;

@@ -60,10 +60,17 @@ export function classifyReadError(
   return isDiskError(error) ? new ReadError(path, error as Error) : error;
 }
 
-/** The maximum number of read attempts. This is generous: giving up restarts the replica and may force an election. */
+/**
+ * The maximum number of read attempts. The limit is high, because the replica restarts if all attempts fail, which may
+ * force an election.
+ */
 const maxReadAttempts = 8;
 
-/** Reads a file that must exist, and retries after I/O errors. @throws see `classifyReadError` */
+/**
+ * Reads a file that must exist, and retries after I/O errors.
+ *
+ * @throws the error that `classifyReadError` returns
+ */
 export async function readWithRetries<Result>(
   path: string,
   read: () => Promise<Result>,

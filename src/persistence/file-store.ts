@@ -262,7 +262,10 @@ export class FileStore<Command> implements LogStore<Command> {
     this.#onIdle?.();
   }
 
-  /** Whether `task` records a local snapshot that a newer one superseded during the save. If so, discards its file. */
+  /**
+   * Whether `task` refers to a local snapshot that was superseded by a newer snapshot while it was being saved. If so,
+   * the outdated snapshot's file is deleted.
+   */
   #isOutdated(task: Task<Command>): boolean {
     if (task.kind !== 'snapshotSaved') return false;
     const { log, snapshots } = this.#requireLoaded();

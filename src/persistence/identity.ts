@@ -56,7 +56,8 @@ export async function readIdentity(disk: ReadOnlyDisk): Promise<Identity> {
     throw new StoreRefusal('damaged', where, 'invalid JSON', disk.path);
   }
   const { format, store, node, cluster, checksum } = value ?? {};
-  // If the checksum is valid for the current format version, a higher number is corruption, not a newer format.
+  // If the checksum matches once `format` is replaced by the current version, then a higher `format` is a corrupt
+  // field, not a newer format.
   const matchesKnownFormat =
     checksum === checksumOf({ ...value, format: formatVersion } as Identity);
   if (typeof format === 'number' && format > formatVersion && !matchesKnownFormat) {

@@ -31,7 +31,7 @@ export class LivenessSocket {
       (short) =>
         new Promise<boolean>((resolve) => {
           server.on('error', () => resolve(false));
-          // Exclusive, because a worker of node:cluster would otherwise share its parent's socket.
+          // Set `exclusive`, because a node:cluster worker would otherwise share its parent's socket.
           server.listen({ path: short, exclusive: true }, () => resolve(true));
         }),
     );
@@ -92,7 +92,10 @@ async function withShortPath<Result>(
   }
 }
 
-/** Reaches the file through a temporary symlink to its directory. Null if /tmp is not writable. */
+/**
+ * Calls `action` with a short path to the file, through a temporary symlink to the file's directory. Returns null if
+ * /tmp is not writable.
+ */
 async function withSymlink<Result>(
   path: string,
   action: (short: string) => Promise<Result>,
@@ -111,7 +114,10 @@ async function withSymlink<Result>(
   }
 }
 
-/** Derives a Windows pipe name from the directory's inode, so aliases of a directory share it but copies do not. */
+/**
+ * Derives a Windows pipe name from the directory's inode. All paths to the same directory get the same name, but a copy
+ * of the directory gets a different one.
+ */
 function pipeFor(path: string): string {
   const { ino } = statSync(dirname(path), { bigint: true });
   return `\\\\.\\pipe\\raftwright-${ino}-${basename(path)}`;

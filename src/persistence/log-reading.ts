@@ -1,4 +1,4 @@
-/** Reads a whole log without changing it, to open a store or to examine one. */
+/** Reads a whole write-ahead log without changing it. Used both to open a store and to inspect a store. */
 
 import type { ReadOnlyDisk } from './disk.ts';
 import { formatVersion, type Identity, seedOf } from './identity.ts';
@@ -148,7 +148,7 @@ function missingSegment(segment: number): Damage {
   return { problem: 'missing', file: segmentName(segment), offset: null, what };
 }
 
-/** @throws Error unless a valid `segmentStart` record is at offset 0 of the segment, and nowhere else */
+/** @throws Error if the record at offset 0 is not a valid `segmentStart`, or a `segmentStart` is at another offset */
 function checkLocation(
   record: LogRecord<unknown>,
   offset: number,

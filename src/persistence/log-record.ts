@@ -45,7 +45,7 @@ export interface SegmentStart {
   /** The preallocated length of the segment file. Absent in segments written by a repair or by an older version. */
   readonly fileBytes?: number;
   readonly hardState: HardState;
-  /** The last index in the segments before this one; 0 when they have no entries left. */
+  /** The index of the last log entry in the earlier segments, or 0 if none of their entries is still in the log. */
   readonly lastIndex: LogIndex;
   readonly snapshot: SnapshotReference | null;
 }

@@ -5,8 +5,8 @@ import { dirname, resolve } from 'node:path';
  * Creates a directory and its missing parents. Returns the topmost directory that it created, or null
  * if all of them existed.
  *
- * `mkdirSync` with `recursive` never returns if a parent exists but fails with ENOENT, as /proc
- * does. The promise-based version has the same bug.
+ * This avoids `mkdirSync` with `recursive`, which never returns if `mkdir` fails with ENOENT although the parent
+ * exists, as happens under /proc. The promise-based version has the same bug.
  *
  * @throws Error if a file system call fails
  */

@@ -96,7 +96,8 @@ export function nodeDisk(
 
 /** Creates a directory together with missing parents, and makes all of them durable. */
 export async function createDirectory(path: string): Promise<void> {
-  // On a frozen file system, even the `mkdir` of an existing directory blocks. So try it in the thread pool first.
+  // Try the asynchronous `mkdir` first, so that the event loop keeps running. On a frozen file system, `mkdir` blocks
+  // even if the directory already exists.
   const first = await fs.promises.mkdir(path).then(
     () => resolve(path),
     () => makeDirectories(path),

@@ -23,7 +23,10 @@ const maxQuickBytes = 64 * 1024;
 
 export class QuickReads {
   readonly #now: () => number;
-  /** The time at which the blocking caused by past slow reads will have averaged out to `maxSlowReadFraction`. */
+  /**
+   * When the time budget for slow reads will be full again. By then, past slow reads will have taken no more than
+   * `maxSlowReadFraction` of the elapsed time.
+   */
   #budgetRestoredAtMs = 0;
 
   constructor(now: () => number = () => performance.now()) {

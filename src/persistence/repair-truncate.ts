@@ -48,7 +48,7 @@ export async function planTruncation(
   const file = segmentName(point.segment);
   const old = examination.segments.find(({ number }) => number === point.segment);
   const oldBytes = old === undefined ? null : Buffer.from(await disk.read(file));
-  // Keep a zero after the last record, so that the next startup does not consider the file truncated.
+  // Keep at least one zero byte after the last record, so that the next startup does not report the file as truncated.
   const length = old === undefined ? 0 : Math.max(old.fileBytes, point.offset + 1);
   const bytes = oldBytes?.subarray(0, point.offset) ?? Buffer.alloc(0);
   const later = examination.segments.filter(({ number }) => number > point.segment);
@@ -136,7 +136,7 @@ function recordsFor(
   return Buffer.from(batch.bytes);
 }
 
-/** Quarantines the snapshots that the next startup would remove. */
+/** Plans to quarantine the snapshots that the repaired log does not reference, which startup would otherwise delete. */
 function unusedSnapshots(
   { examination }: RepairContext,
   { replay }: RetainedLog,

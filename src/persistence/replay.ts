@@ -9,7 +9,7 @@ export class Replay<Command> {
   snapshot: SnapshotReference | null = null;
   entries: Entry<Command>[] = [];
   readonly lastIndices: SegmentLastIndices = new SegmentLastIndices();
-  /** Index of the last entry, which may have been in a segment that was removed. */
+  /** The index of the last log entry. It is known even if the segment that contained that entry has been removed. */
   lastIndex: LogIndex = 0 as LogIndex;
 
   /**

@@ -47,7 +47,7 @@ export class SegmentCheck {
     this.#last = segment.after;
   }
 
-  /** The segment's end record, or null if verification has not reached one. */
+  /** The sequence number and checksum of the segment's end record, or null if verification has not reached one. */
   get chainEnd(): ChainEnd | null {
     return this.#isComplete ? this.#last : null;
   }

@@ -121,9 +121,9 @@ function endingAt(
 }
 
 /**
- * Whether a byte range looks like a torn write: its last byte is zero, or it includes an all-zero sector. The data as
- * written is assumed to contain no such sector. `hasStart` means that the range's first byte is never written as zero,
- * so a zeroed partial sector at the start also counts.
+ * Whether a byte range looks like a torn write: its last byte is zero, or it includes an all-zero sector. Completely
+ * written data is assumed to contain no such sector. Set `hasStart` if the range is known to begin with a nonzero byte
+ * when it is intact. Zeros from `start` to the next sector boundary then also indicate a torn write.
  */
 function isPartlyUnwritten(bytes: Buffer, start: number, end: number, hasStart: boolean): boolean {
   if (end > bytes.length || bytes[end - 1] === 0) return true;

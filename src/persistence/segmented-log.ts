@@ -238,7 +238,8 @@ export class SegmentedLog<Command> {
     addSegmentEnd(batch);
     this.#touchedBytes = this.#offset + batch.length;
     this.#prepareNext();
-    // Wait for the next segment file, because an end record without a following segment looks like data loss.
+    // Write the end record only after the next segment file exists. Otherwise recovery after a crash could conclude
+    // that the next segment was lost.
     void this.#next?.then(
       (next) =>
         this.#file.persist(batch.bytes, this.#offset, (failure) => {

@@ -75,7 +75,7 @@ export class SnapshotFiles {
     await receiving.writer.append(chunk.data);
     if (!chunk.isLast) return null;
     const reference = await this.#finish(receiving.writer, receiving.file, chunk.snapshot);
-    // Clear this only on success, so that after a failure `close` still deletes the temporary file.
+    // Clear `#receiving` only on success, so that after a failure `close` still deletes the temporary file.
     this.#receiving = null;
     return reference;
   }

@@ -78,7 +78,8 @@ export async function readStore<Command>(
   const { current } = log;
   if (current === null) return damaged(log.damage);
   const gap = replay.gap();
-  // A gap after the snapshot means that old segments were lost. Report the one just before the oldest that exists.
+  // A gap between the snapshot and the first entry means that old segments were lost. Report the segment that precedes
+  // the oldest existing segment as missing.
   const before = segmentName(Math.max(1, (log.segments[0]?.number ?? 1) - 1));
   if (gap !== null) return damaged({ problem: 'missing', file: before, offset: null, what: gap });
   const { snapshot: reference } = replay;

@@ -25,7 +25,7 @@ const busyCodes = ['EPERM', 'EACCES', 'EBUSY'];
 /** The backoff delays between rename retries, in milliseconds. */
 const retryDelaysMs = [1, 2, 5, 10, 20, 50, 100, 200, 500, 1000, 2000];
 
-/** Renames a file. On Windows, retries for some seconds until readers have closed the files. */
+/** Renames a file. Windows cannot rename an open file, so the rename is retried there for a few seconds. */
 export async function rename(from: string, to: string): Promise<void> {
   for (const pauseMs of retryDelaysMs) {
     try {

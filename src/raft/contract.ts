@@ -62,7 +62,10 @@ export type Input<Command> =
    * not deferred while the previous snapshot is being sent to a follower.
    */
   | { readonly kind: 'snapshotWanted'; readonly isUrgent?: boolean }
-  /** A follower lacks disk space for its missing entries. Send it the latest snapshot, if that covers any of them. */
+  /**
+   * A follower has too little disk space for the entries that it is missing. The leader sends it the latest snapshot
+   * instead, if the snapshot covers any of those entries.
+   */
   | { readonly kind: 'snapshotPreferred'; readonly peer: NodeId }
   /** The snapshot that `takeSnapshot` asked for is durable. */
   | { readonly kind: 'snapshotTaken'; readonly index: LogIndex }

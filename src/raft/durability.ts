@@ -111,7 +111,10 @@ export function truncate(state: RaftState<unknown>, from: LogIndex): void {
   withdrawAcknowledgements(state, lastKeptIndex);
 }
 
-/** Caps the durable index, including that of in-flight writes, because stored entries after `index` are obsolete. */
+/**
+ * Limits the durable index, and the last index of each in-flight write, to `index`, because the stored entries after
+ * `index` are obsolete.
+ */
 function capDurableIndex(durability: Durability, index: LogIndex): void {
   durability.durableIndex = minIndex(durability.durableIndex, index);
   for (const write of durability.inFlight) {

@@ -97,7 +97,10 @@ export function tickElection(
   }
 }
 
-/** A sole voter need not wait for its election timeout, unless a leader is still live or may hold a lease. */
+/**
+ * Whether this node is the only voter and may therefore campaign without waiting for its election timeout. It must
+ * still wait while a leader is live or may hold a lease.
+ */
 function canWinAlone(state: RaftState<unknown>, role: Role): boolean {
   const isLeaderlessFollower =
     role.kind === 'follower' && !hasLiveLeader(state) && !isBoundByLease(state);

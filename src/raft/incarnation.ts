@@ -8,7 +8,10 @@ import { nextInteger, type Random } from './random.ts';
 
 export const sequencesPerIncarnation: number = 2 ** 20;
 
-/** Picks a random incarnation number below 2 ** 29, so that sequence numbers have at most 15 digits. */
+/**
+ * Picks a random incarnation number below 2 ** 29. Request sequence numbers, which start at a multiple of it, then have
+ * at most 15 digits.
+ */
 export function randomIncarnation(random: Random): number {
   return nextInteger(random, 0, 2 ** 29);
 }

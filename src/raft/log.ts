@@ -132,7 +132,10 @@ export function bytesBetween(log: Log<unknown>, from: LogIndex, to: LogIndex): n
   return bytes;
 }
 
-/** Returns the lowest index such that the entries after it, up to `index`, fit in `maxEntries` and `maxBytes`. */
+/**
+ * Returns the index up to which to compact the log after a snapshot at `index`. It keeps as many of the entries at or
+ * before `index` as `maxEntries` and `maxBytes` allow.
+ */
 export function trailingBaseIndex(
   log: Log<unknown>,
   index: LogIndex,

@@ -127,7 +127,10 @@ export function tickChange(state: RaftState<unknown>, leader: Leader): void {
   }
 }
 
-/** Detects a learner that is alive but makes no progress, for example because its disk is stuck. */
+/**
+ * Counts the ticks since a learner last made progress. The count reveals a learner that is alive but stuck, for example
+ * because its disk hangs.
+ */
 function recordCatchUpProgress(catchUp: CatchUp, { matchIndex, mode }: Progress): void {
   const reached = matchIndex + (mode.kind === 'snapshot' ? mode.offset : 0);
   catchUp.idleTicks = reached === catchUp.reached ? catchUp.idleTicks + 1 : 0;

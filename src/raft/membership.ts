@@ -37,7 +37,7 @@ export function committedMembership(state: RaftState<unknown>): Membership {
   return known.membership;
 }
 
-/** The membership in effect at an index, for a snapshot that ends there. */
+/** The membership in effect at `index`. A snapshot that ends at that index records this membership. */
 export function membershipAt(state: RaftState<unknown>, index: LogIndex): MembershipAt {
   const found = state.memberships.findLast((it) => it.index <= index);
   assert(found !== undefined, 'a membership must be known for every index of the log');

@@ -64,7 +64,7 @@ export interface VoteResponse extends Envelope {
   readonly term: Term;
   /** Whether the sender has voted for the candidate. (Figure 2: `voteGranted`) */
   readonly granted: boolean;
-  /** Index of the last entry in the voter's log. A new leader starts to replicate there. */
+  /** Index of the last entry in the voter's log. If the candidate wins, it uses this to initialize `nextIndex`. */
   readonly lastLogIndex: LogIndex;
   /** The term of the entry at `lastLogIndex`. */
   readonly lastLogTerm: Term;

@@ -60,7 +60,7 @@ export interface SnapshotMode {
   offset: number;
   /** The state of the current chunk: not yet requested from the driver, being read, or sent to the follower. */
   phase: 'idle' | 'reading' | 'sent';
-  /** Whether a large chunk at `offset` was sent, which may still be in flight. */
+  /** Whether a large chunk has already been sent for `offset`. That chunk may still be in flight. */
   isLargeSent: boolean;
   /** Ticks since `phase` last changed. */
   ticks: number;

@@ -258,7 +258,7 @@ function createState<Command>(options: RaftOptions<Command>): RaftState<Command>
     alarmTicks: 0,
     preVoteStarts: [],
     ticks: 0,
-    // A node that has never seen a term has never answered a leader, so no lease depends on it.
+    // A node in term 0 has never answered a leader, so no leader's lease depends on this node refusing to vote.
     leaderHeardTicks: hardState.currentTerm === 0 ? -settings.electionTimeoutTicks.min : 0,
     preVoteRound: firstSequence,
     readSequence: firstSequence,

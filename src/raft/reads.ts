@@ -43,7 +43,8 @@ import { roundStart } from './timing/round-trips.ts';
 import type { LogIndex, NodeId, RequestId } from './types.ts';
 
 /**
- * The lease duration as a fraction of the time for which voters refuse new elections. The margin covers clock drift.
+ * The lease duration, as a fraction of the time for which voters refuse to vote after hearing from the leader. The
+ * remaining fraction is a margin for clock drift.
  */
 const leaseFraction = 7 / 8;
 
@@ -112,9 +113,9 @@ function hasLease(state: RaftState<unknown>, leader: Leader): boolean {
   if (!isLeaseAllowed || !hasCommittedInTerm(state, leader)) return false;
   const start = roundStart(leader, confirmedRound(state, leader, null));
   if (start === null) return false;
-  // Assume the worst case for tick rounding. The leader may be up to one tick further than it has counted. A voter's
-  // timeout may be up to two ticks short: one tick may have fired late, and the heartbeat may have arrived just before
-  // the end of another.
+  // Assume the worst case for tick rounding. On the leader, up to one tick more may have elapsed than was counted. On a
+  // voter, the timeout may end up to two ticks early: an overdue tick may have fired just after the heartbeat arrived,
+  // and the next tick may have been almost due.
   const maxElapsedTicks = state.ticks - start + 1;
   const minPromisedTicks = electionTimeoutTicks.min - 2;
   return maxElapsedTicks <= leaseFraction * minPromisedTicks;
@@ -122,7 +123,7 @@ function hasLease(state: RaftState<unknown>, leader: Leader): boolean {
 
 /**
  * Returns the latest heartbeat round that a quorum has acknowledged. The leader and `requester`, the follower that
- * asked for the read index, implicitly acknowledge every round up to and including the next one.
+ * asked for the read index, count as having acknowledged even the next round, which has not started yet.
  */
 function confirmedRound(
   state: RaftState<unknown>,
@@ -202,7 +203,7 @@ export function handleReadIndexRequest(
   else enqueueRead(state, leader, origin);
 }
 
-/** Removes and returns the reads whose read index has been passed to the driver to apply. */
+/** Removes and returns the confirmed reads for which the driver has been given all entries up to the read index. */
 export function takeReadsReady(
   state: RaftState<unknown>,
 ): readonly { readonly requestId: RequestId; readonly index: LogIndex }[] {

@@ -236,7 +236,10 @@ function sendSnapshot(state: RaftState<unknown>, progress: Progress): void {
   becomeSnapshot(progress, latest);
 }
 
-/** Stops replicating to removed peers that are unreachable, or were sent a commit index that covers their removal. */
+/**
+ * Stops replicating to a peer that was removed from the cluster, once the peer is unreachable or has been sent a commit
+ * index that shows that its removal is committed.
+ */
 function dropDeparted(state: RaftState<unknown>, leader: Leader): void {
   if (!leader.progress.some((progress) => progress.isDeparting)) return;
   const { index } = latestMembership(state);
@@ -357,8 +360,8 @@ export function handlePeerUnreachable(leader: Leader, peer: NodeId): void {
 }
 
 /**
- * Advances the timers of each follower. Entries that are unacknowledged for an election timeout may
- * be lost. Without this check, a window full of lost appends would stay full forever.
+ * Advances the leader's timers for each follower. Appends that stay unacknowledged for an election timeout are treated
+ * as possibly lost. Otherwise an in-flight window that is full of lost appends would stay full forever.
  */
 export function tickProgress(state: RaftState<unknown>, leader: Leader, lateTicks: number): void {
   for (const progress of leader.progress) {

@@ -36,7 +36,7 @@ export function changeRole<Command>(
   });
 }
 
-/** Rejects a follower's pending reads, because it no longer follows the leader that it asked for a read index. */
+/** Rejects a follower's pending reads, because their read index requests went to a leader that it no longer follows. */
 function rejectFollowerReads(state: RaftState<unknown>, follower: Follower): void {
   for (const { requestId } of follower.reads) {
     refuse(state, requestId, { kind: 'leadershipLost', definite: true });
@@ -76,7 +76,7 @@ export function isBoundByLease(state: RaftState<unknown>): boolean {
   return leaseReads && state.ticks - state.leaderHeardTicks < electionTimeoutTicks.min;
 }
 
-/** Becomes a follower of the current term. Only a former leader resets its election timer. */
+/** Becomes a follower in the current term. The election timer is reset only if this node was the leader. */
 export function becomeFollower(
   state: RaftState<unknown>,
   leader: NodeId | null,
@@ -123,7 +123,8 @@ export function enterTerm(state: RaftState<unknown>, term: Term, votedFor: NodeI
   state.termLeader = null;
   state.verifiedIndex = asLogIndex(0);
   state.leaderCommit = asLogIndex(0);
-  // Discard any partly received snapshot, because the new leader's may differ byte for byte. (Figure 13, step 2)
+  // Discard any partly received snapshot, because the new leader's snapshot may not have identical bytes.
+  // (Figure 13, step 2)
   state.snapshots.receiving = null;
 }
 

@@ -31,9 +31,9 @@ export interface Settings {
   readonly maxInflightAppends: number;
   /** The maximum total size of the unacknowledged appends per follower, in bytes. */
   readonly maxInflightBytes: number;
-  /** A leader rejects proposals when this many entries are uncommitted, or not on its own disk. */
+  /** A leader rejects proposals when this many entries are uncommitted, or this many are not yet on its own disk. */
   readonly maxUncommittedEntries: number;
-  /** A leader rejects proposals when this many bytes are uncommitted, or not on its own disk. */
+  /** A leader rejects proposals when this many bytes are uncommitted, or this many are not yet on its own disk. */
   readonly maxUncommittedBytes: number;
   /** The maximum number of reads waiting for confirmation. */
   readonly maxPendingReads: number;
@@ -72,7 +72,8 @@ export interface Settings {
 }
 
 /**
- * Settings that, with 10 ms ticks, need no tuning on anything from a single machine to a network with 100 ms latency.
+ * The default settings. With 10 ms ticks, they need no tuning for a cluster on a single machine, or on a network with
+ * up to 100 ms of latency.
  */
 export const defaultSettings: Settings = {
   electionTimeoutTicks: { min: 14, max: 400 },
@@ -97,7 +98,10 @@ export const defaultSettings: Settings = {
 /** The default timeouts and intervals suit clusters of up to this many nodes. */
 export const smallClusterSize = 7;
 
-/** The factor that scales timeouts in a large cluster: its peer count relative to `smallClusterSize`, at least 1. */
+/**
+ * The factor by which timeouts grow in a large cluster: a node's number of peers, divided by the number of peers in a
+ * cluster of `smallClusterSize` nodes. It is at least 1.
+ */
 export function clusterScale(size: number): number {
   return Math.max(1, (size - 1) / (smallClusterSize - 1));
 }

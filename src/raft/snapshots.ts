@@ -111,8 +111,8 @@ export function takeSnapshot(
   assert(term !== null, 'the applying index must be within the log');
   const snapshot = { index: applyingIndex, term, membership: membershipAt(state, applyingIndex) };
   snapshots.taking = snapshot;
-  // Restart the entry count only if it triggered this snapshot. If the byte count triggered it and the snapshot fails,
-  // the entry count can then still trigger another attempt.
+  // Reset the count of applied entries only if it has reached `snapshotEntries`. If only `snapshotBytes` was reached
+  // and this snapshot fails, the entry count can then still trigger another attempt.
   if (applyingIndex - snapshots.askedIndex >= state.settings.snapshotEntries) {
     snapshots.askedIndex = applyingIndex;
   }

@@ -244,7 +244,7 @@ export interface Snapshots {
   installing: { readonly snapshot: SnapshotMeta; isDurable: boolean } | null;
 }
 
-/** The effects queued for the next `drain`, which adds further effects derived from the core's state. */
+/** The effects queued for the next `drain`. Besides these, `drain` derives some effects from the core's state. */
 export interface Outbox<Command> {
   effects: Effect<Command>[];
   /** Messages that wait until all writes so far are durable. */

@@ -110,7 +110,8 @@ function endTransfer(state: RaftState<unknown>, leader: Leader): void {
 }
 
 /**
- * Completes a pending transfer request when the leader steps down. It succeeds if a higher term caused the step-down.
+ * Completes a pending transfer request when the leader steps down. The transfer counts as successful if the leader
+ * stepped down because it saw a higher term.
  */
 export function settleTransfer(
   state: RaftState<unknown>,
@@ -136,7 +137,10 @@ function preferSuccessor(state: RaftState<unknown>, leader: Leader): void {
   if (preferred !== undefined) startTransfer(leader, null, preferred.peer);
 }
 
-/** Whether this node's disk is the bottleneck: most of its unwritten entries are already committed by faster peers. */
+/**
+ * Whether this leader's disk is the bottleneck: too many entries are waiting for it, although most of them are already
+ * committed because faster followers have stored them.
+ */
 function isDiskSlowest(state: RaftState<unknown>, leader: Leader): boolean {
   const { maxUncommittedEntries, maxUncommittedBytes } = state.settings;
   return (

@@ -46,9 +46,9 @@ export const minIndex = (a: LogIndex, b: LogIndex): LogIndex => (a < b ? a : b);
 export const maxIndex = (a: LogIndex, b: LogIndex): LogIndex => (a > b ? a : b);
 
 /**
- * Returns the same integer, stored as a V8 small integer if it fits. Arithmetic with large numbers boxes
- * even small results, and a field that once gets a boxed number boxes all later ones. So one boxed
- * index would spread to every entry and message.
+ * Returns the same integer, stored as a V8 small integer if it fits. After arithmetic with large numbers, V8
+ * stores even a small result as a heap object ("boxed"). Once an object field has held a boxed number, V8 boxes all
+ * later values of that field too. A single boxed index would therefore spread to every entry and message.
  */
 export function unboxed(integer: number): number {
   return Math.trunc(integer);

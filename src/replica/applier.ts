@@ -348,7 +348,10 @@ export class Applier<Command, Query, Result> {
   }
 }
 
-/** Yields the state machine's snapshot chunks. As a generator, it throws the machine's errors only from `next()`. */
+/**
+ * Yields the state machine's snapshot chunks. Because this is a generator, an error in the state machine is always
+ * thrown by `next()`, never by the call to this function.
+ */
 function* snapshotPartsOf(
   machine: SteppingMachine<never, never, unknown, Uint8Array>,
 ): Iterator<Uint8Array> {

@@ -11,7 +11,7 @@ export type Cancel = () => void;
 export interface Clock {
   /** Monotonic time in milliseconds, from an arbitrary origin. */
   now(): number;
-  /** The total time that `now` has missed while the host was suspended. Only lease reads use it. Default: 0. */
+  /** The total time that the host was suspended, which `now` does not count. Only lease reads use it. Default: 0. */
   suspendedMs?(): number;
   /** Calls `action` once, after at least `ms` milliseconds. */
   after(ms: number, action: () => void): Cancel;

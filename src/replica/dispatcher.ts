@@ -208,7 +208,8 @@ export class Dispatcher<Command, Query, Result> {
     // Do not retry while a large message is in transit on the leader's link. The command or its result may be that
     // message, or be queued behind it.
     if (isOverdue && nowMs - this.#lastSlowTransferMs < retryTimeoutMs()) return;
-    // A request without a deadline will be retried soon, so a short timeout at the leader is enough.
+    // Compute how long the leader should keep this attempt pending. If the request has no deadline, a short time is
+    // enough, because this node will soon send another attempt.
     const isUnlimited = request.latestMs === Number.POSITIVE_INFINITY;
     const untilMs = isUnlimited ? nowMs + 2 * request.retryDelayMs : request.latestMs;
     const timeoutMs = Math.max(0, Math.ceil(untilMs - nowMs));
@@ -317,7 +318,7 @@ export class Dispatcher<Command, Query, Result> {
   ): void {
     const { isLargeResult } = this.#options;
     if (isLargeResult === undefined) return;
-    // Fast path: small results are delivered by the leader.
+    // Fast path: a small result is taken from the leader's response, not from the local state machine.
     if (result.kind === 'applied' && !isLargeResult(result.result)) return;
     if (command.kind !== 'command') return;
     const { session, sequence } = command;
@@ -346,7 +347,7 @@ export class Dispatcher<Command, Query, Result> {
         this.#handleRejection(request, attempt, outcome);
         break;
       case 'unknown':
-        // Retry: if the command was applied, the retry returns its cached result from the session.
+        // Retrying is safe: if the command was already applied, the session returns the cached result.
         request.hasUnknownAttempt = true;
         this.#retrySoon(request);
         break;
@@ -398,7 +399,8 @@ export class Dispatcher<Command, Query, Result> {
       case 'opened':
         if (request === this.#openSessionRequest)
           return this.#handleSessionOpened(request, result.session, index);
-        // A correct leader returns `opened` only for `openSession`, so treat this request's outcome as unknown.
+        // A correct leader returns `opened` only for an `openSession` request. For any other request, this result is
+        // invalid, so treat the outcome as unknown.
         request.hasUnknownAttempt = true;
         return;
       case 'sessionExpired':

@@ -164,8 +164,8 @@ export class Effects<Command, Query, Result> {
     const request = this.#coreRequests.take(requestId);
     if (request === null || !('query' in request)) return;
     this.#applier.query(request.query, (result, tookMs) => {
-      // Include queries in the throughput estimate only with load shedding, where they count towards the in-flight
-      // limit.
+      // Include queries in the throughput estimate only if load shedding is enabled, because they then count towards
+      // its limit on in-flight requests.
       if (this.#options.shedsLoad) this.#localApplySpeed.record(0, tookMs);
       request.onOutcome({ kind: 'done', result, index });
     });

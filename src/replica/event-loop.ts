@@ -8,7 +8,10 @@ import { type Clock, realClock } from './clock.ts';
 export interface EventLoop extends Pick<Clock, 'now' | 'after'> {
   /** Calls `action` after the pending events are handled. */
   nextTurn(action: () => void): void;
-  /** Calls `action` after this event loop iteration's requests have been read, but before their Raft effects run. */
+  /**
+   * Calls `action` later in this event loop iteration: after all incoming requests have been read, but before the Raft
+   * effects that they caused are executed.
+   */
   afterRequests(action: () => void): void;
 }
 

@@ -28,7 +28,7 @@ export interface StoredParts {
   readonly manifest: Uint8Array | null;
 }
 
-/** Finds the manifest in a stored snapshot. */
+/** Returns the size of the state in a stored snapshot, and the snapshot's file manifest if it has one. */
 export async function partsOf(
   snapshot: Pick<OpenSnapshot, 'bytes' | 'read'>,
 ): Promise<StoredParts> {

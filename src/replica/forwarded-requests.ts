@@ -59,7 +59,7 @@ export class ForwardedRequests<Command, Result> {
   readonly #options: ForwardedRequestsOptions<Command, Result>;
   readonly #pending = new TransientMap<ForwardedRequest, true>();
   readonly #commands = new TransientMap<string, ForwardedRequest>();
-  /** For each recently answered large command, oldest first, the time until which its response may be in transit. */
+  /** Maps each recently answered large command to the time by which its response should have arrived. Oldest first. */
   readonly #responseInTransitUntilMs = new Map<string, number>();
   /** A lower bound on the deadlines of all pending forwarded requests. */
   #earliestDeadlineMs = Number.POSITIVE_INFINITY;

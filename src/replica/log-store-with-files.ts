@@ -174,7 +174,7 @@ export class StoreWithFiles<Command> implements LogStore<Command> {
       );
     }
     readFile(files, dataOffset - dataBytes, maxBytes).then(done, (error) => {
-      // The error is expected if a newer snapshot has replaced this one, whose files may have been deleted.
+      // Ignore the error if a newer snapshot has replaced this one, because the old files may have been deleted.
       if (this.#current === current) this.#failure ??= error;
       done(null);
     });

@@ -45,7 +45,7 @@ export interface Observer {
     outcome: Outcome<unknown>,
     durationMs: number,
   ): void;
-  /** Called when the tick timer fires, with its delay. The timer skips ticks that cannot have an effect. */
+  /** Called when the tick timer fires, with how late it was. The timer does not fire for ticks that have no effect. */
   onTimer?(lateMs: number): void;
   /** A snapshot of this size was found in the store at startup. `onLoaded` follows. */
   onSnapshotLoaded?(bytes: number): void;

@@ -25,7 +25,7 @@ export type Outcome<Result> =
 export type RefusedReason =
   /** This node is not the leader. Used between nodes only: client operations wait for a leader. */
   | 'notLeader'
-  /** No leader was found in time, or none that could be reached and had a quorum. */
+  /** Before the deadline, this node found no leader that was reachable and in contact with a quorum. */
   | 'noLeader'
   /** Too many operations are already waiting. */
   | 'overloaded'

@@ -111,7 +111,7 @@ const maxCommandBytes = 2 ** 32;
 
 function parseCommandBytes(fields: Fields): number {
   const bytes = count(fields, 'bytes');
-  check(bytes <= maxCommandBytes, 'bytes exceeds the maximum command size');
+  check(bytes <= maxCommandBytes, 'the bytes field exceeds the maximum command size');
   return bytes;
 }
 

@@ -42,7 +42,7 @@ const slowGraceMs = 5000;
 /** Whether an entry is large enough that request deadlines are extended while it is being replicated. */
 const isLargeEntry = ({ bytes }: { readonly bytes: number }): boolean => bytes >= 64 * 1024;
 
-/** How far request deadlines are extended at a time while a large entry is uncommitted, in milliseconds. */
+/** While a large entry is uncommitted, request deadlines are extended in steps of this many milliseconds. */
 const largeEntryPollMs = 1000;
 
 /**
@@ -85,7 +85,8 @@ export class Replica<Command, Query, Result> {
         if (leader !== this.leader) this.#dispatcher.setLeader(leader);
       },
       onApplying: (entries) => {
-        // Keep request deadlines extended after a large entry commits, as the entries behind it still need replicating.
+        // Keep extending request deadlines for a while after a large entry commits, because the entries that follow it
+        // have yet to be replicated.
         if (entries.some(isLargeEntry)) this.#lastSlowTransferMs = clock.now();
       },
       onResult: (entry, result) => this.#dispatcher.handleApplied(entry, result),
@@ -175,8 +176,8 @@ export class Replica<Command, Query, Result> {
   }
 
   /**
-   * The response timeout for a node, in milliseconds, based on the election timeout and the link. `node` defaults
-   * to the leader on a follower, and otherwise to the node with the slowest link.
+   * The response timeout for a node, in milliseconds, based on the election timeout and the link. If `node` is
+   * omitted, a follower that knows its leader uses the link to the leader, and any other node uses its slowest link.
    */
   patienceMs(node: NodeId | null = this.leader): number {
     const { id, tickMs = defaultTickMs } = this.#options;
@@ -262,7 +263,7 @@ export class Replica<Command, Query, Result> {
   }
 
   /**
-   * Requests a snapshot. It is taken when an entry after the last snapshot has been applied.
+   * Requests a snapshot. It is taken as soon as at least one entry has been applied since the previous snapshot.
    *
    * @param isUrgent whether to take it even while the previous snapshot is being sent to a follower
    */
@@ -333,7 +334,7 @@ export class Replica<Command, Query, Result> {
     }
   }
 
-  /** Called by the transport when recent messages to a peer may have been lost and new ones can be sent. */
+  /** Called by the transport when it can send to a peer again, and its recent messages may have been lost. */
   notePeerLost(peer: NodeId): void {
     this.#step({ kind: 'peerUnreachable', peer });
     if (!this.#isStopped) this.#dispatcher.retry(peer);

@@ -17,7 +17,7 @@ import type { NodeId } from '../raft/index.ts';
 import type { Operation, Outcome } from './operation.ts';
 
 export interface Attempt {
-  /** The node that the attempt was sent to, which is this node for the local core. */
+  /** The node that the attempt was sent to, or this node's own ID if it was submitted to the local core. */
   readonly to: NodeId;
   /** The attempt's ID. It is unique among all attempts sent to the same node, even across restarts of this node. */
   readonly number: number;

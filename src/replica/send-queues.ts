@@ -1,12 +1,15 @@
 /**
- * Limits how many large commands are sent at a time. Small commands do not wait, so they are not
- * delayed much on the links and in the log, however many large ones there are.
+ * Limits how many large commands are sent at a time. Small commands bypass the limit. However many large commands are
+ * waiting, only a few of them can be ahead of a small command on a link or in the log.
  */
 
 /** Commands up to this size, in bytes, are sent immediately and are cheap to retransmit. */
 export const smallCommandBytes = 1024;
 
-/** The maximum command size of each queue, in bytes. A command waits only behind commands in the same queue. */
+/**
+ * Commands are assigned to queues by size. These are the largest sizes that the queues accept, in bytes. A command
+ * waits only behind commands in the same queue.
+ */
 const queueLimits = [16 * 1024, 128 * 1024, Number.POSITIVE_INFINITY];
 
 /** 0 for a small command, 1 for a medium one, and 2 for a large one. */

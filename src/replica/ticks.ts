@@ -56,7 +56,7 @@ export class Ticks {
     this.#cancelTimer = this.#clock.after(Math.max(0, waitMs), this.#onTimer);
   }
 
-  /** How late the timer fires, in milliseconds. */
+  /** How far the current time is past the timer's due time, in milliseconds. */
   get lateMs(): number {
     return Math.max(0, this.#clock.now() - this.#startMs - this.#dueTick * this.#tickMs);
   }
@@ -105,7 +105,10 @@ export class Ticks {
 
 const noTicks: readonly TickInput[] = [];
 
-/** Builds `count` tick inputs, capped at the maximum election timeout, by which a leader would have stepped down. */
+/**
+ * Builds `count` tick inputs, but no more than the maximum election timeout. That many ticks without contact are enough
+ * to make a leader step down.
+ */
 function ticks(count: number, { settings }: RaftView, lateTicks: number): TickInput[] {
   const inputs: TickInput[] = [];
   for (

@@ -20,7 +20,7 @@ export class TimerScope implements Clock {
     const cancel = this.#track(
       this.#clock.after(ms, () => {
         this.#running.delete(cancel);
-        // Return the result, because the wrapped clock may observe a promise returned by the action.
+        // If the action returns a promise, pass it on, because the underlying clock may use it.
         return action();
       }),
     );

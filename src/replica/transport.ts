@@ -27,7 +27,8 @@ export interface ForwardRequest<Command> {
 
 /**
  * Polls the status of a large forwarded command, instead of retransmitting it. If the receiver does not have the
- * command, it responds with `compacted`. Otherwise it responds once the outcome is known.
+ * command, it responds that the outcome is unknown, with the reason `compacted`. Otherwise it responds once the outcome
+ * is known.
  */
 export interface ForwardQuestion {
   readonly kind: 'forwardQuestion';

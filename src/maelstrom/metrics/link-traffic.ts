@@ -28,7 +28,7 @@ export function registerLinkTraffic(registry: Registry): LinkTraffic {
   });
   const sentTo = new Map<string, Counter>();
   const receivedFrom = new Map<string, Counter>();
-  /** Bytes received per sender before the peer list is known. Other nodes may start sending before then. */
+  /** The bytes received from each sender before this node knew its peer list. Other nodes may start sending earlier. */
   let early: Map<string, number> | null = new Map();
   const recordEarlyBytes = (src: string, bytes: number): void => {
     if (early === null || (early.size >= maxEarlySenders && !early.has(src))) return;

@@ -64,7 +64,10 @@ export function registerMessageMetrics(
   };
 }
 
-/** Returns a function that looks up a counter by message type or error code. Counters for `names` start at 0. */
+/**
+ * Creates a counter for each of `names`, so that it is exported as 0 before its first increment. Returns a function
+ * that looks up a counter by message type or error code.
+ */
 function startAtZero(
   family: { labels(value: string): Counter },
   names: readonly string[],

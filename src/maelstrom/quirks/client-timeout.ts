@@ -23,7 +23,8 @@ const fixedTimeoutWorkloads: ReadonlySet<string> = new Set([
 
 /**
  * The request timeout as a multiple of the one-way network latency. A write sent to a follower takes 4 times the
- * latency, and a lin-kv client times out after 10 times. The node uses 9 because it overestimates the latency.
+ * latency, and a lin-kv client times out after 10 times the latency. The factor is 9 rather than 10, because the node's
+ * estimate of the latency is too high.
  */
 const timeoutLatencyFactor = 9;
 

@@ -1,7 +1,8 @@
 /**
  * Maelstrom does not tell a node how long its clients wait, but the node must know for two reasons:
  *
- * - An error sent before the client times out can state that the operation failed. A timeout leaves that unknown.
+ * - If the node replies before the client times out, it can report that the operation definitely failed. If the client
+ *   times out first, the outcome is unknown.
  * - In some workloads, though not in lin-kv, a client leaves the network after a timeout. If a node
  *   then replies to it, Maelstrom stops reading that node's output. So late replies are dropped.
  */
@@ -42,7 +43,10 @@ export class Deadlines {
     );
   }
 
-  /** How long to wait for pending requests after stdin closes. This ignores latency, since no peer can reply then. */
+  /**
+   * How long to wait for pending requests after stdin closes. It allows no time for network latency, because no peer's
+   * reply can arrive once stdin is closed.
+   */
   get maxDrainMs(): number {
     return this.timeoutMs(0) + replyMs;
   }
@@ -52,7 +56,8 @@ export class Deadlines {
     const workload = this.#workload;
     const { isUnderMaelstrom, clock = realClock } = this.#options;
     const limitMs = replyCutoffMs(workload);
-    // A configured timeout above the cutoff implies clients that wait longer than Maelstrom's, so drop nothing.
+    // If the configured request timeout reaches the cutoff, assume that the clients wait longer than Maelstrom's
+    // clients do, and drop no replies.
     if (limitMs === Number.POSITIVE_INFINITY || this.timeoutMs(0) >= limitMs)
       return (handler) => handler;
     const cpuLoad = isUnderMaelstrom ? cpuLoadFor(clock) : () => 0;

@@ -43,7 +43,10 @@ const plainCommand = /^\S+ -c [^|<]*$/;
 const isScript = (command: string): boolean =>
   shell.test(command) && !interactiveShell.test(command);
 
-/** Matches Maelstrom's JVM arguments: `test … --bin`, or the project name, since Leiningen hides the arguments. */
+/**
+ * Matches the command line of Maelstrom's JVM by the arguments `test … --bin`. Leiningen hides those arguments, so the
+ * project name `maelstrom` matches too.
+ */
 const maelstromArguments =
   / (test (.* )?--bin[ =]|-Dmaelstrom\.version=|maelstrom\.core\b|-jar (\S*\/)?maelstrom[^/ ]*\.jar)/;
 

@@ -112,7 +112,7 @@ function pidNamespace(): string {
   }
 }
 
-/** The directories of a node's tests, oldest first. */
+/** Lists a node's data directories, one for each test, oldest first. */
 function testsIn(directory: string): { name: string; number: number; pid: number }[] {
   return namesIn(directory)
     .flatMap((name) => {

@@ -3,7 +3,8 @@
  * default, a node keeps them in temporary files, keyed by the PID of its launcher (the process that started it).
  *
  * One launcher may run several tests, and process IDs are reused, so a first start always gets an
- * empty directory, and only a restart looks for data. The sender of `init` distinguishes the two cases.
+ * empty directory, and only a restart looks for data. The node tells a first start from a restart by the ID of the
+ * client that sent `init`.
  */
 
 import { createHash } from 'node:crypto';
@@ -106,11 +107,15 @@ function nodeInCluster({ id, nodeIds }: MaelstromNode, workload: string): string
   return `${id}-${hash.digest('hex').slice(0, 8)}`;
 }
 
-/** Removes the data on a clean exit, because each `… | lin-kv` in a script is an independent run. */
+/**
+ * Removes the node's data when stdin ends, because each shell pipeline such as `… | lin-kv` in a script is an
+ * independent run.
+ */
 function removeAtEndOfInput(node: MaelstromNode, path: string): void {
   const parentPid = process.ppid;
   node.onEnd(() => {
-    // Keep the data if the parent has changed: stdin then closed because a harness killed the node's wrapper script.
+    // Keep the data if the parent process has changed. In that case, stdin was closed because a test harness killed
+    // the node's wrapper script.
     if (process.ppid === parentPid) removeData(path);
   });
 }

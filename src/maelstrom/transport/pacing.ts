@@ -41,16 +41,25 @@ const burst = 8;
 /** The time between batches once the token bucket is empty, in milliseconds, at low and at high CPU load. */
 const batchIntervalsMs = { idle: 10, busy: 35 };
 
-/** For each node beyond seven, the batch interval grows by `ms`, or by `share` of the round-trip time if larger. */
+/**
+ * In a cluster of more than seven nodes, each additional node lengthens the batch interval by `ms` milliseconds or by
+ * the fraction `share` of the round-trip time, whichever is larger.
+ */
 const perNode = { ms: 4, share: 0.04 };
 
 /** A round-trip time above this threshold indicates congestion, so the excess is added to the batch interval. */
 const longRoundTripMs = 350;
 
-/** Caps how much the round-trip time adds to the batch interval. */
+/**
+ * The extra batch delay that is derived from the round-trip time is at most `ms` milliseconds, and at most the fraction
+ * `share` of the round-trip time.
+ */
 const maxByRoundTrip = { ms: 300, share: 0.3 };
 
-/** As CPU utilization rises from `idle` to `busy`, the batch interval grows linearly across `batchIntervalsMs`. */
+/**
+ * As CPU utilization rises from `idle` to `busy`, the batch interval grows linearly from `batchIntervalsMs.idle` to
+ * `batchIntervalsMs.busy`.
+ */
 const cpuLoadRange = { idle: 0.6, busy: 0.8 };
 
 /** The fraction of the batch interval for which a response waits for other messages. */
@@ -121,7 +130,7 @@ export class PacingTransport<Command, Result> implements Transport<Command, Resu
   send(message: PeerMessage<Command, Result>): void {
     const { kind, to } = message;
     const queue = this.#queueTo(to);
-    // Most queues get one message, and `push` would allocate room for many.
+    // Most queues hold only one message, so avoid `push` on an empty array, which allocates space for many elements.
     if (queue.messages.length === 0) queue.messages = [message];
     else add(queue.messages, message);
     const delay = delayOf[kind];
@@ -262,7 +271,7 @@ export function isOutdated(earlier: AnyMessage, later: AnyMessage): boolean {
     case 'readIndexRequest':
       return true;
     case 'readIndexResponse':
-      // A response without an index rejects only its own request, so it does not supersede earlier responses.
+      // A response with a null index is a rejection of just one request, so it does not supersede earlier responses.
       return later.index !== null;
     case 'appendResponse':
       return isAccepting(earlier) && isAccepting(later);

@@ -1,12 +1,12 @@
 /**
- * The transport between Maelstrom nodes. An outgoing message passes three layers, and each wraps the next:
+ * The transport between Maelstrom nodes. An outgoing message passes through three layers, and each wraps the next:
  *
  *     PacingTransport      delays and merges messages while the node is busy    pacing.ts
  *       RelayingTransport  routes around broken links                           replica/relaying
  *         PeerLinks        bundles each peer's packets into one line            peer-links.ts
  *
- * An incoming message is unpacked, and passes only the relaying layer. None of this is part of
- * Raft, to which these layers are only a network with delays.
+ * An incoming message is unpacked, and passes through only the relaying layer. These layers are not part of Raft: to
+ * the Raft core, they look like a network with delays.
  */
 
 import type { SessionCommand, SessionResult } from '../../machine/session-command.ts';
@@ -115,7 +115,7 @@ export class PeerTransport<Command, Result> {
       for (const packet of parsePackets(body)) this.#routing?.receive(asNodeId(src), packet);
     } catch (error) {
       this.#options.observer?.onMalformedPeerMessage?.(src, (error as Error).message);
-      // Rethrow, so that a sender that set `msg_id` gets an error reply. Peers never set it, and get no reply.
+      // Rethrow, so that the sender gets an error reply if its message has a `msg_id`. Peer messages never have one.
       throw error;
     }
   }
@@ -142,7 +142,7 @@ export function sessionWireFormat<Command, Result>(
   };
 }
 
-/** The median round trip to a leader's followers, in ticks; 0 for other nodes. */
+/** The median round-trip time to this node's followers, in ticks; 0 if this node is not the leader. */
 function medianRoundTripTicks(replica: ServingReplica | undefined): number {
   const ticks = (replica?.status().peers ?? []).flatMap((peer) => peer.roundTripTicks ?? []);
   return ticks.sort((a, b) => a - b)[ticks.length >> 1] ?? 0;

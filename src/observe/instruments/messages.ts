@@ -21,7 +21,7 @@ export function registerMessages(registry: Registry, source: RaftSource): Messag
     registry,
     {
       name: 'raft_messages_sent_total',
-      help: 'Messages sent to other nodes, by type. Several may be bundled into one line.',
+      help: 'Messages sent to other nodes, by type. Messages that are bundled together are counted individually.',
       labels: ['type'],
     },
     peerMessageKinds,

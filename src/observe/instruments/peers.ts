@@ -85,7 +85,7 @@ export function registerPeers(registry: Registry, source: RaftSource): Instrumen
     }),
     onRoleChange({ role, previousRole }) {
       if (role === 'leader') lastAckMs.clear();
-      // A leader that steps down counts as having had contact with a leader (itself) until now.
+      // This node was itself the leader until now, so record the step-down as its last contact with a leader.
       if (previousRole === 'leader') leaderContactMs = source.now();
     },
   };

@@ -107,7 +107,7 @@ function registerInstalling(registry: Registry, source: RaftSource): Instrument 
         return;
       }
       if (current?.index === incoming?.index && current?.term === incoming?.term) return;
-      // The Raft core stops tracking a snapshot after its last chunk. It is still being restored, not abandoned.
+      // The Raft core stops tracking a complete snapshot before it has been restored. Do not count that as abandoned.
       if (current === null && core.snapshots.latest?.index === incoming?.index) return;
       if (incoming !== null) installed.abandoned.inc();
       incoming = current === null ? null : { ...current, sinceMs: source.now() };
@@ -119,7 +119,7 @@ function registerInstalling(registry: Registry, source: RaftSource): Instrument 
   };
 }
 
-/** The snapshot that the Raft core is receiving or is about to have restored, or null if there is none. */
+/** The snapshot that the Raft core is receiving, or has received but not yet passed to the driver; null if none. */
 function incomingOf({ snapshots }: RaftView): Omit<IncomingSnapshot, 'sinceMs'> | null {
   const snapshot = snapshots.installing?.snapshot ?? snapshots.receiving?.snapshot;
   return snapshot === undefined ? null : { index: snapshot.index, term: snapshot.term };

@@ -31,7 +31,7 @@ const guaranteedRequestsPerSecond = 5;
 export class Connections {
   readonly #server: Server;
   readonly #limits: ConnectionLimits;
-  /** The connections that have not sent a request, and those that have. Both are in LRU order. */
+  /** `#unused` holds the connections that have sent no request yet, and `#active` the rest. Both are in LRU order. */
   readonly #unused = new Map<Socket, Client>();
   readonly #active = new Map<Socket, Client>();
   #windowStartMs = performance.now();
@@ -45,7 +45,10 @@ export class Connections {
     server.on('drop', () => this.#advanceWindow());
   }
 
-  /** Counts a request and returns whether to serve it. False if the client is rate-limited or has too much unread. */
+  /**
+   * Counts a request and returns whether to serve it. Returns false if the client is rate-limited, or has left too much
+   * response data unread.
+   */
   admitRequest(socket: Socket): boolean {
     const client = this.#unused.get(socket) ?? this.#active.get(socket);
     if (client === undefined) return false;

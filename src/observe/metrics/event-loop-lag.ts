@@ -33,7 +33,7 @@ export function registerEventLoopLag(registry: Registry): () => void {
   registry.collectGauge(
     {
       name: 'nodejs_eventloop_lag_seconds',
-      help: 'Time until the next event loop iteration after the previous scrape, in seconds.',
+      help: 'Time from the previous scrape to the event loop iteration that followed it, in seconds.',
       unit: 'seconds',
     },
     () => {

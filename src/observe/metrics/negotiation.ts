@@ -18,7 +18,10 @@ interface MediaRange {
   readonly quality: number;
 }
 
-/** How specifically a range matches a format: no match, full wildcard, subtype wildcard, type, type and version. */
+/**
+ * How specifically a media range matches a format: 0 for no match, 1 for the full wildcard, 2 for a subtype wildcard
+ * such as `text/*`, 3 for the exact media type, and 4 for the media type and its version.
+ */
 type Specificity = 0 | 1 | 2 | 3 | 4;
 
 /** How strongly the `Accept` header prefers one format. */

@@ -11,7 +11,7 @@ export interface RouteContext {
   /** Return the current liveness and readiness checks. Called on each request. */
   readonly livez: () => Probe;
   readonly readyz: () => Probe;
-  /** Returns the HTML of the page at `/`. Without it, there is no page. */
+  /** Returns the HTML of the page at `/`. If this callback is omitted, no page is served there. */
   readonly page?: () => string;
   /**
    * Returns the JSON for `/status`, to which health check results are added. If omitted, `/status` returns 404.
@@ -120,7 +120,10 @@ function simpleResourceAt(
   }
 }
 
-/** Builds an HTML response. The page embeds its Content Security Policy, but `frame-ancestors` must be a header. */
+/**
+ * Builds an HTML response. The page's HTML contains its Content Security Policy, except for the `frame-ancestors`
+ * directive, which works only in an HTTP header.
+ */
 export function htmlPage(body: string): Reply {
   const headers = {
     'Content-Security-Policy': "frame-ancestors 'none'",

@@ -7,7 +7,7 @@ import type { Registry } from './registry.ts';
  */
 const burst = 5;
 
-/** Under sustained load, `/metrics` is rendered at most once per this interval, which costs very little CPU. */
+/** Under sustained load, `/metrics` is rendered at most once in this interval, so it uses very little CPU. */
 const refillIntervalMs = 200;
 
 /** The maximum age of a cached response. */

@@ -125,7 +125,8 @@ export async function serveWithRoutes(
     const send = (reply: Reply): void =>
       connections.trackResponse(socket, response, respond(reply, request, response));
     const reply = handleOr500(context, log, request);
-    // Send synchronously if possible, so the reply counts against the buffer limit before the next pipelined request.
+    // Send synchronously if possible, so that the reply already counts against the client's buffer limit when the next
+    // pipelined request is handled.
     if (isNativePromise(reply)) void reply.then(send);
     else send(reply);
   };

@@ -1,6 +1,6 @@
 /**
- * Renders the chapters of docs/learn/guide that the cluster page and the report link to as one HTML page, because
- * browsers do not render Markdown, and the pages must work offline.
+ * Renders some chapters of docs/learn/guide as one HTML page, for the links in the cluster page and the report. Those
+ * links must work offline, and browsers do not render Markdown.
  */
 
 import { readFileSync } from 'node:fs';

@@ -1,6 +1,6 @@
 /**
- * Renders a page as one self-contained HTML file, which its content security policy enforces. All pages share one theme
- * (theme.ts), which follows the system's light or dark mode.
+ * Renders a page as one self-contained HTML file. The page's Content Security Policy blocks external resources. All
+ * pages share one theme (theme.ts), which follows the system's light or dark mode.
  */
 
 import { readFileSync } from 'node:fs';

@@ -13,7 +13,7 @@ export const plotStyle = `
 .plot i { display: inline-block; width: .7em; height: .7em; border-radius: 2px; margin-right: .35em; }
 `;
 
-/** The legends and marks of the plots in browser/plots. */
+/** The CSS for the legends and colour swatches of the plots in browser/plots. */
 export const timelineStyle = `
 .swatch { display: inline-block; width: .8em; height: .8em; border-radius: 2px; margin-right: .4em; }
 .swatch.partition { background: var(--partition); } .swatch.kill { background: var(--kill); }

@@ -48,7 +48,10 @@ export interface CoreStart {
   readonly settings: unknown;
   readonly hardState: HardState;
   readonly snapshot: SnapshotMeta | null;
-  /** The log entries. If they overlap the snapshot, the first entry only marks the end of the compacted prefix. */
+  /**
+   * The log entries. If the snapshot covers some of them, the first entry is treated as compacted: the core uses only
+   * its index and term.
+   */
   readonly entries: readonly unknown[];
   /** The number of ticks applied at startup, because a new cluster may skip part of its first election timeout. */
   readonly headStartTicks: number;
@@ -130,7 +133,7 @@ export type ClientEvent =
       readonly f: string;
       readonly key: unknown;
       readonly value: unknown;
-      /** Set for a request made after the recovery period at the end of a run. */
+      /** Set for a request in the final phase of a test, after the cluster has had time to recover from faults. */
       readonly final?: true;
     }
   | {

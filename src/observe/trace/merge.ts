@@ -77,7 +77,7 @@ function levelOf(base: TraceHeader, headers: readonly TraceHeader[]): TraceLevel
 interface TraceCursor {
   readonly events: Iterator<LocatedEvent>;
   readonly shiftMs: number;
-  /** The node that wrote the trace. */
+  /** The IDs of the nodes that recorded this trace. */
   readonly nodes: readonly string[];
   next: LocatedEvent | null;
   timeMs: number;
@@ -117,8 +117,8 @@ function advance(head: TraceCursor): void {
 }
 
 /**
- * Picks the trace with the earliest next event, preferring events that are not the receipt of a message whose send has
- * yet to be merged. Returns null when all traces are exhausted.
+ * Picks the trace with the earliest next event. If possible, it skips a trace whose next event receives a message for
+ * which the send event has not been merged yet. Returns null when all traces are exhausted.
  */
 function choose(heads: readonly TraceCursor[], sent: SentMessages): TraceCursor | null {
   const waiting = heads.filter(({ next }) => next !== null).sort((a, b) => a.timeMs - b.timeMs);

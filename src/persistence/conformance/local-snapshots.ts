@@ -40,7 +40,7 @@ export const localSnapshotRules: readonly StoreRule[] = [
     await tester.assertRead([10, 0, all], bytes(300_000));
   }),
 
-  storeRule('a received snapshot is not replaced by one that was being saved', async (tester) => {
+  storeRule('a slow local save does not replace a newer received snapshot', async (tester) => {
     await tester.write({ entries: commands(1, 10) });
     const saved = tester.queueSave(metaAt(8), bytes(300_000));
     const received = tester.queue(chunk(metaAt(12), 0, text('received'), true));
@@ -165,7 +165,7 @@ export const localSnapshotRules: readonly StoreRule[] = [
     await assertEntriesAfterSnapshot(tester, 2);
   }),
 
-  storeRule('after compacting, entries are appended and truncated as before', async (tester) => {
+  storeRule('entries can still be appended and truncated after compaction', async (tester) => {
     await tester.write({ entries: commands(1, 20) });
     await tester.save(metaAt(10), text('up to the tenth'));
     tester.compact(8);

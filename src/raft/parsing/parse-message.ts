@@ -304,8 +304,8 @@ function entries<Command>(
   format: MessageFormat<Command>,
 ): Entry<Command>[] {
   check(Array.isArray(value), 'entries is not an array');
-  // Uses a loop, because `map` returns an array of a different elements kind once V8 has optimized it. That would
-  // deoptimize all code that reads the array.
+  // Use a loop rather than `map`. Once V8 has optimized a `map` call, its result has a different internal
+  // representation ("elements kind"), which would deoptimize all code that reads the array.
   const parsed: Entry<Command>[] = [];
   let lastTerm = prevTerm;
   for (const item of value) {

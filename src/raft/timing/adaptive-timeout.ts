@@ -41,14 +41,15 @@ import { preVoteStart, quorumRoundTrip } from './round-trips.ts';
 const roundTripsPerTimeout = 2.75;
 
 /**
- * On a slow network, the leader sends this many keep-alives per election timeout, so all but one may be lost or late.
+ * On a slow network, the leader sends this many keep-alives per election timeout. A follower does not time out as long
+ * as one of them arrives in time.
  */
 const intervalsPerTimeout = 5;
 
 /** An idle leader's keep-alive interval is this multiple of a busy leader's. */
 const idleFactor = 3.25;
 
-/** A leader counts as busy if it sends traffic in at least this many ticks per keep-alive interval. */
+/** A leader counts as busy if, on average, at least this many ticks per keep-alive interval have outgoing traffic. */
 const busyMessagesPerInterval = 2.5;
 
 /** The number of ticks over which a leader's traffic is averaged. */
@@ -57,7 +58,10 @@ const trafficWindowTicks = 100;
 /** The election timeout grows by at most this factor per adjustment, so that followers learn the new value in time. */
 const growthPerRound = 1.25;
 
-/** While no leader is known, the base election timeout is raised to at most this multiple of the randomized timeout. */
+/**
+ * A slow pre-vote response raises the base election timeout, but to no more than this multiple of the current
+ * randomized timeout.
+ */
 const growthPerCampaign = 1.5;
 
 /** The safety factor by which the estimated process stall is multiplied when the election timeout is computed. */
@@ -74,8 +78,8 @@ const stallDecay = 1 / 2000;
 
 /**
  * Each measured process stall is capped at this multiple of the minimum election timeout, because a longer stall may be
- * a one-off pause. If the configured minimum is above the default, the default is used, since a long timeout already
- * tolerates stalls.
+ * a one-off pause. If the configured minimum timeout is above the default minimum, the cap is computed from the
+ * default, since a long timeout already tolerates stalls.
  */
 const stallLimit = 2;
 
@@ -86,8 +90,8 @@ const growthPerAlarm = 1.5;
 const busyStallTicks = 4;
 
 /**
- * The per-tick decay of the timeout increase after a spurious election timeout (`alarmTicks`). The half-life is 1.4 s
- * on a quiet host and 5 min on a busy one.
+ * A spurious election timeout raises `alarmTicks`, a lower bound on the timeout. That bound then decays by this
+ * fraction per tick: a half-life of 1.4 s on a quiet host, and of 5 min on a busy one.
  */
 const alarmDecay = { quiet: 1 / 200, busy: 1 / 43_000 };
 

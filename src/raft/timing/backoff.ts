@@ -19,8 +19,8 @@ export function clusterScaleOf(state: RaftState<unknown>): number {
  * The factor that widens the range of election timeouts, and the interval between vote requests.
  *
  * The factor grows with the number of voters, so that a larger cluster does not have more simultaneous candidates. It
- * also doubles after each failed election, up to the number of other voters. That cap can be higher in a larger
- * cluster, because the first of many randomized timers still expires soon after a quorum becomes reachable.
+ * also doubles after each failed election, up to the number of other voters. A larger cluster can afford this
+ * higher cap: with many randomized timers, one of them still expires soon after a quorum becomes reachable.
  */
 export function backoffFactor(state: RaftState<unknown>): number {
   const voters = membershipInEffect(state).voters.length;
@@ -28,7 +28,10 @@ export function backoffFactor(state: RaftState<unknown>): number {
   return clusterScale(voters) * Math.max(1, backoff);
 }
 
-/** Ticks until a request of this age is next retried. Retries occur after 1, 2 and 4 intervals, then every 4. */
+/**
+ * The number of ticks until the next retry of a request that was first sent `ageTicks` ago. Retries occur when the age
+ * is 1, 2 and 4 times `firstInterval`, and then every 4 times `firstInterval`.
+ */
 export function ticksUntilRetry(ageTicks: number, firstInterval: number): number {
   let interval = firstInterval;
   while (2 * interval <= Math.min(ageTicks, maxRetryBackoff * firstInterval)) interval *= 2;

@@ -11,8 +11,8 @@ import { backoffFactor, clusterScaleOf } from './backoff.ts';
 import { resetElectionTimer } from './election-timer.ts';
 
 /**
- * The minimum interval between pre-vote requests while a node asks one voter at a time, in heartbeat intervals. It
- * matters with two voters, where `backoffFactor` never grows.
+ * The minimum interval between pre-vote requests while a node asks one voter at a time, in heartbeat intervals. This
+ * minimum is needed in a cluster of two voters, where `backoffFactor` never grows.
  */
 const minProbingFactor = 4;
 

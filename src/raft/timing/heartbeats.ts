@@ -131,7 +131,10 @@ export function heartbeatInterval(state: RaftState<unknown>): number {
   return scaled(state, state.settings.heartbeatTicks);
 }
 
-/** How long a follower may be silent before the leader polls it with a heartbeat. 0 means that it always polls. */
+/**
+ * How long a follower may be silent before the leader polls it with a heartbeat, in ticks. 0 means that the leader
+ * sends periodic heartbeats regardless of silence.
+ */
 export function quietTime(state: RaftState<unknown>): number {
   return state.settings.leaseReads ? 0 : scaled(state, state.settings.quietTicks);
 }

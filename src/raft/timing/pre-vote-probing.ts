@@ -23,12 +23,13 @@ import { preVoteStart } from './round-trips.ts';
  */
 const maxUnanswered = 12;
 
-/** `unansweredPreVotes` is reset if no pre-vote was sent for this multiple of the maximum election timeout. */
+/** `unansweredPreVotes` is reset once this many maximum election timeouts have passed without a pre-vote request. */
 const resetAfterTimeouts = 2;
 
 /**
  * Whether a new pre-vote starts by asking one voter at a time, because too many earlier requests went unanswered.
- * Hearing from the previous leader does not reset that count, because congestion may have delayed its message.
+ * A message from the previous leader does not reset the count of unanswered requests, because it may be an old message
+ * that congestion has delayed.
  */
 export function startsWithProbing(state: RaftState<unknown>): boolean {
   const ticksSinceRequest = state.ticks - (state.preVoteStarts.at(-1)?.ticks ?? 0);
@@ -73,7 +74,7 @@ export function recordTimelyResponse(
 /**
  * Randomly decides whether a response lets this node ask all voters for pre-votes again. When congestion clears, all
  * nodes get responses at the same time, and would congest the network again if they all resumed. The probability is
- * (maximum election timeout) / (round-trip time × voters), so a fast response always suffices.
+ * (maximum election timeout) / (round-trip time × voters), so a fast response always ends the probing.
  */
 function shouldEndProbing(state: RaftState<unknown>, round: number): boolean {
   const roundTrip = state.ticks - (preVoteStart(state, round) ?? state.ticks);

@@ -41,7 +41,7 @@ export function eventsOf(samples: SamplesByNode, zeroMs: number): ClusterEvent[]
 
 function* eventsOfNode(samples: readonly NodeSample[]): Generator<ClusterEvent> {
   let before: NodeSample | null = null;
-  /** Since when the node has had no leader. Null if it has one, or if the samples do not show when it lost it. */
+  /** When the node lost its leader. Null if the node has a leader, or if the samples do not show that time. */
   let leaderlessSinceMs: number | null = null;
   for (const sample of samples) {
     const { atMs, reason, leader, silentMs = 0 } = sample;

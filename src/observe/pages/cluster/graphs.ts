@@ -36,7 +36,10 @@ type Pair = readonly [before: NodeSample, after: NodeSample];
 
 type Read = (sample: NodeSample) => number;
 
-/** Computes a time span's plotted value from the pairs of consecutive samples that start in it (at least one pair). */
+/**
+ * Computes the plotted value for one time span. `pairs` holds each pair of consecutive samples whose first sample lies
+ * in the span, and is never empty.
+ */
 type Measure = (pairs: readonly Pair[], step: number) => number | null;
 
 export function graphsOf(samples: SamplesByNode, zeroMs: number, shown: Span): Graphs {

@@ -18,13 +18,13 @@ export const idle = '.';
 /** The state of every link between nodes, from `atMs` until the next change. */
 export interface LinkStates {
   readonly atMs: number;
-  /** `marks[from][to]` is `carrying`, `cut` or `idle`, by the positions of the nodes. */
+  /** `marks[from][to]` is `carrying`, `cut` or `idle`, where `from` and `to` are indices into the list of nodes. */
   readonly marks: readonly string[];
 }
 
 /**
- * Cut links are assumed to have healed after this many sampling intervals without a lost message, plus twice the time
- * for which losses were seen. The extra time allows for the nodes' retry backoff.
+ * Cut links are assumed to have healed after a period without lost messages. The period is this many sampling intervals
+ * plus twice the time for which losses were seen. The second term allows for the nodes' retry backoff.
  */
 const quietSteps = 6;
 
@@ -73,7 +73,8 @@ class Link {
 
   /**
    * Whether traffic on the link stopped with some sent bytes never received. The two nodes do not sample at exactly the
-   * same time, so the shortfall must appear when counting from each of the last four intervals.
+   * same time, so the bytes are compared four times, starting from each of the last four intervals. Every comparison
+   * must show missing bytes.
    */
   endsWithLoss(step: number): boolean {
     if (this.received(step) !== 0 || !(this.sent(step - 1) > 0)) return false;

@@ -1,4 +1,4 @@
-/** Explains why a leader still commits when it lacks two-way links to a majority. */
+/** Detects commits that depended on relayed messages, because the leader had no two-way links to a majority. */
 
 import { sampleIntervalMs } from '../../samples/sample.ts';
 import type { Span } from '../timeline.ts';

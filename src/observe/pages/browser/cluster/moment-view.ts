@@ -28,7 +28,10 @@ export class MomentView {
   readonly #slider = element<HTMLInputElement>('#scrub input');
   readonly #eventList = element('#story');
   readonly #pageOf: (node: string) => string | null;
-  /** The time and offset of the highlighted event at the last redraw. The list scrolls only when these change. */
+  /**
+   * The time and pixel offset of the event that was highlighted at the last redraw. The event list is scrolled only
+   * when one of them changes.
+   */
   #highlightKey = '';
 
   /** @param pageOf returns the address of a node's own page, or null */
@@ -36,7 +39,7 @@ export class MomentView {
     this.#pageOf = pageOf;
     this.#slider.step = '50';
     this.#slider.addEventListener('input', () => {
-      // Snap to the maximum when within one step of it. The slider alone can reach only multiples of its step.
+      // The slider's value is always a multiple of its step, so treat a value within one step of `max` as `max`.
       const { valueAsNumber: atMs, step, max } = this.#slider;
       onSelect(atMs + Number(step) > Number(max) ? Number(max) : atMs);
     });

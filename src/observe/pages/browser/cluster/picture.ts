@@ -54,14 +54,17 @@ export function positionOf(position: number, nodes: number, width: number): Node
   const radius = nodes > labelledMax ? Math.min(20, (1.1 * Math.min(width, height)) / nodes) : 28;
   if (nodes === 1) return { x: width / 2, y: height / 2, angle, radius };
   const margin = radius + 26;
-  // With an odd number of nodes, none is at the bottom of the circle.
+  // The ring's height, in radii. It is below 2 for an odd number of nodes, because no node is then at the very bottom.
   const depth = 1 + (nodes % 2 === 0 ? 1 : Math.cos(Math.PI / nodes));
   const x = width / 2 + Math.min(width / 2 - margin, 210) * Math.cos(angle);
   const y = margin + ((Math.sin(angle) + 1) / depth) * (height - 2 * margin);
   return { x, y, angle, radius };
 }
 
-/** Draws one direction of a link, offset to its right. A cut link ends in a cross before the midpoint. */
+/**
+ * Draws one direction of a link, shifted to the right as seen from the sender. A cut link stops before the midpoint,
+ * and ends in a cross.
+ */
 function linkShape(
   [sender, receiver]: readonly [string, string],
   from: NodePosition,

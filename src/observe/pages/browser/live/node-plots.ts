@@ -1,4 +1,7 @@
-/** The plots of the node page. List each metric family in `plottedFamilies` too, so that the node keeps its history. */
+/**
+ * The plots of the node page. Every metric family that is used here must also be listed in `plottedFamilies`, so that
+ * the node records the family's recent values.
+ */
 
 import { outcomeOfReply, outcomeStyles } from '../../outcomes.ts';
 import { latency, type PlotSpec, rate, secondaryColour, value } from './plots.ts';

@@ -73,7 +73,7 @@ export class Line {
   #quantile(buckets: Buckets, quantile: number): number | null {
     const previous = this.#buckets.at(-1);
     const wasReset = (previous?.at(-1)?.[1] ?? 0) > (buckets.at(-1)?.[1] ?? 0);
-    // Restart the window after a counter reset or an empty scrape: neither leaves baseline counts to subtract.
+    // Restart the window after a counter reset or an empty scrape, because no valid earlier counts exist to subtract.
     if (wasReset || previous?.length === 0) this.#buckets.length = 0;
     this.#buckets.push(buckets);
     if (this.#buckets.length > windowScrapes + 1) this.#buckets.shift();

@@ -155,7 +155,7 @@ function silenceShapes(
         'fill-opacity': 0.55,
         stroke: 'var(--down)',
         'stroke-dasharray': '3 3',
-        'data-tip': `no answer from ${formatTime(fromMs)}, for ${formatDuration(toMs - fromMs)}`,
+        'data-tip': `no answer for ${formatDuration(toMs - fromMs)}, starting at ${formatTime(fromMs)}`,
       }),
     );
 }

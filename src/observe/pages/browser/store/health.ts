@@ -208,7 +208,10 @@ function findingShape({ severity = 'note', what = '', cause, remedy }: Finding):
 
 const nameOf = ({ name, ID }: Member): string => escapeInvisible(name || idText(ID));
 
-/** Links only to HTTP and HTTPS URLs, because a member can advertise any URL. */
+/**
+ * Renders a link to a member's client URL. A member can advertise any URL, so one that is not HTTP or HTTPS is rendered
+ * as plain text.
+ */
 function linkTo(
   { clientURLs: [url = ''] = [] }: Member,
   text: string = escapeInvisible(url),

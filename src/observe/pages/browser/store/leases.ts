@@ -1,4 +1,4 @@
-/** Shows the first leases, with their TTLs and keys. */
+/** Shows the first few leases, with their TTLs and keys. */
 
 import { formatCount } from '../../format.ts';
 import { element } from '../parts/data.ts';

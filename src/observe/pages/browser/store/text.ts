@@ -28,7 +28,7 @@ export const escapeInvisible = (text: string): string =>
 export const keyText = (key: string): string =>
   escapeInvisible(decodeUtf8(key.replaceAll('\\', '\\\\')));
 
-/** Converts typed text to a key. */
+/** Converts text that the user entered to a key, decoding the escapes `\\` and `\xNN`. */
 export const keyOf = (text: string): string =>
   utf8Of(text).replace(/\\(?:\\|x([\da-f]{2}))/gi, (_, digits?: string) =>
     digits === undefined ? '\\' : String.fromCharCode(Number.parseInt(digits, 16)),

@@ -26,7 +26,7 @@ export interface GatedConnection {
 export interface Checkpoint {
   /** Whether messages are delivered. While it is false, they are dropped. */
   readonly isOpen: boolean;
-  /** Returns this node's identity handshake, which is sent in the hello frame and before closing. */
+  /** Returns this node's identity handshake. It is sent in the hello frame, and again before the connection closes. */
   greeting(): string;
   /**
    * Validates the peer's identity handshake, which is null if the peer sent none.

@@ -64,9 +64,9 @@ export class LinkMeter {
   #slowAtMs = Number.NEGATIVE_INFINITY;
   /** When the current backlog of the bulk lane was first observed; null if there is none. */
   #backlogSinceMs: number | null = null;
-  /** The start of the current throughput sample: the bulk connection's last pong. Null unless it is saturated. */
+  /** The pong on the bulk connection that began the current throughput sample. Null unless that lane is saturated. */
   #rateSampleStart: { readonly receivedBytes: number; readonly atMs: number } | null = null;
-  /** The bytes that the saturated lane has carried, and the time that took. Older samples have less weight. */
+  /** The bytes transferred while the lane was saturated, and the transfer time. Older samples have less weight. */
   readonly #transferred = { bytes: 0, ms: 0 };
 
   constructor(clock: Pick<Clock, 'now'>) {

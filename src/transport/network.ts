@@ -7,7 +7,7 @@ import type { Random } from '../raft/index.ts';
 import type { Clock, LinkMeasures } from '../replica/index.ts';
 import type { Gate } from './gate.ts';
 
-/** Carries messages between nodes. Each process has its own object, or all its nodes share one. */
+/** Carries messages between nodes. A process has its own `Network`, which several nodes in that process may share. */
 export interface Network {
   /** The maximum message size, in bytes. */
   readonly maxMessageBytes: number;
@@ -31,7 +31,7 @@ export interface NetworkPlace {
   readonly random: Random;
   /** Checks the identity of peers, if the node has a data directory. A network may ignore it. */
   readonly gate?: Gate;
-  /** A message has arrived. The network has verified `from` as far as it can. */
+  /** Called when a message arrives. The network has authenticated `from` to the extent that it supports. */
   receive(from: string, message: Uint8Array): void;
   /** Called when recent messages to this peer may have been lost, and the link is usable again. */
   lost(peer: string): void;
@@ -56,9 +56,9 @@ export interface Links {
   /** The other nodes to which messages may be sent now. */
   readonly peers: readonly string[];
   /**
-   * Sends a message. It may be delayed, reordered or lost, and need not wait for a node that is
-   * down, because everything important is sent again. But **no message may arrive twice**, changed,
-   * or in part. The caller must not change the bytes afterwards.
+   * Sends a message. The message may be delayed, reordered or lost, and need not be queued for a node that is down,
+   * because everything important is sent again. But **no message may arrive twice**, altered or truncated. The caller
+   * must not change the bytes afterwards.
    *
    * @param lane default: `main`. A network may ignore it
    */

@@ -13,7 +13,7 @@ import { readLeb128, writeLeb128 } from '../common/leb128.ts';
 import type { SessionCommand, SessionResult } from '../replica/index.ts';
 import type { BinaryFormat } from './packets.ts';
 
-/** The first byte of each command. Older logs have JSON, which begins with `{`. */
+/** The first byte of each binary command. In older logs, commands are JSON, and so begin with `{`. */
 const binaryCommandTag = 1;
 
 const fields = { session: 1, sequence: 2, firstOpen: 3, life: 4, node: 5 } as const;

@@ -23,8 +23,8 @@ export type PeerNetwork = Network &
 
 export interface Host {
   /**
-   * The clock. Its `defer` batches work: a busy member first handles all pending client requests, then writes and sends
-   * once.
+   * The clock. Its `defer` method batches work, so that a busy member first handles all pending client requests, and
+   * then writes to disk and sends to its peers once for all of them.
    */
   readonly clock: Clock;
   readonly loop: EventLoop;

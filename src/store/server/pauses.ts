@@ -21,8 +21,8 @@ export const nextCheckMs = (waitedMs: number): number => Math.min(100, slowReade
 const defaultPace: Pace = { workMs: 5, restMs: 0 };
 
 /**
- * Returns a function to call between two steps. It yields to the event loop when the step's time is used up, and
- * otherwise returns null.
+ * Returns a function to call between two steps. When the time slice is used up, that function returns a promise that
+ * yields to the event loop. Otherwise it returns null.
  */
 export function pauses(
   loop: EventLoop,

@@ -21,7 +21,7 @@ import { prepareDirectory } from './start/prepare-directory.ts';
 import { type Incarnation, startMember } from './start/running.ts';
 
 export interface RunningMember extends Pick<Incarnation, 'problems' | 'leads' | 'stop'> {
-  /** Resolves when the member serves clients, and a rolling restart may stop the next member. */
+  /** Resolves once the member is serving clients and it is safe for a rolling restart to stop the next member. */
   readonly ready: Promise<void>;
   /** Resolves when the member has ended, with the failure if there was one. */
   readonly ended: Promise<Failure | null>;

@@ -123,8 +123,8 @@ void member.ready.then(() => report({ kind: 'ready' }));
 const failure = await member.ended;
 if (failure !== null) report({ kind: 'failed', code: failure.code, message: render(failure.text) });
 report({ kind: 'closed' });
-// Wait for background I/O before exiting. If one call hung, the exit would block, and the concurrency slots held by
-// this thread's other calls would never be released.
+// Wait for background I/O before exiting. If one I/O operation hung, the exit would block, and the concurrency slots
+// held by this thread's other operations would never be released.
 while (backgroundIo.slotsOf(threadId).length > 0)
   await new Promise<void>((resolve) => after(10, resolve));
 end(null);

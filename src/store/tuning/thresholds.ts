@@ -7,8 +7,8 @@
 import type { Mode } from './modes.ts';
 
 export interface Thresholds {
-  // Memory limits, as shares of the member's total memory budget. Few of them are reached at the same time. The
-  // remaining memory is left for Node.js itself and for uncollected garbage.
+  // Memory limits, as shares of the member's total memory budget. Usually only a few limits are reached at the same
+  // time. The remaining memory is left for Node.js itself and for uncollected garbage.
 
   readonly budgetBytes: number;
   readonly memtableBytes: number;
@@ -145,11 +145,11 @@ export interface Thresholds {
   /** A deferred deletion stops waiting for a compaction once this many bytes of new keys were put into its range. */
   readonly refilledBytes: number;
   /**
-   * The limit on the names of keys that were put into a deferred deletion's range, which are kept in memory and in
-   * snapshots. Such puts are throttled at this size, and blocked at four times this size.
+   * The limit on the total size of the keys (without values) that were put into a deferred deletion's range. These keys
+   * are kept in memory and in snapshots. Such puts are throttled at this size, and blocked at four times this size.
    */
   readonly rewrittenBytes: number;
-  /** Limits how many of the keys put into a deferred deletion's range a read looks up or skips before it yields. */
+  /** How many keys a read looks up or skips before it yields, among those put into a deferred deletion's range. */
   readonly rewrittenKeys: number;
 
   // Reads.
@@ -161,7 +161,7 @@ export interface Thresholds {
   readonly quickSteps: number;
   /** The maximum number of concurrent long reads. It is high enough that a few full scans do not block all others. */
   readonly longReads: number;
-  /** The memory that a read may use without accounting for it. This is safe because concurrent reads are limited. */
+  /** The memory that a read may use without reserving it. This is safe because concurrent reads are limited. */
   readonly freeReadBytes: number;
   /** Responses up to this size may use memory that is set aside for small responses. Typical values fit within it. */
   readonly smallAnswerBytes: number;

@@ -77,7 +77,7 @@ export function forbiddenName(names: Names, constraints: NameConstraints): strin
   const allowsDomain = (kind: 'hosts' | 'uris' | 'emails', name: string, email = ''): boolean => {
     const matches = (it: string): boolean =>
       kind === 'emails' && it.includes('@') ? isSameEmail(it, email) : covers(it, name);
-    // A wildcard must not match a name that is excluded.
+    // Reject a wildcard name if it would cover an excluded name.
     const overlaps = (it: string): boolean =>
       name.startsWith('*') && parentOf(it) !== '' && parentOf(it) === parentOf(name);
     const isPermitted = permitted[kind].length === 0 || permitted[kind].some(matches);

@@ -22,7 +22,8 @@ export interface VerifiedChain extends VerifyOptions {
 }
 
 /**
- * Returns a failure if OpenSSL rejected the peer's certificate, unless that is a known difference from etcd's rules.
+ * Returns a failure if OpenSSL rejected the peer's certificate, unless the rejection is due to a known difference
+ * between OpenSSL's rules and etcd's.
  */
 export function opensslFailure(socket: TLSSocket, verified: VerifiedChain): VerifyFailure | null {
   if (socket.authorized) return null;

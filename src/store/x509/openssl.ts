@@ -1,4 +1,4 @@
-/** Builds the TLS options for OpenSSL, which performs the handshake, and avoids input that only Go would accept. */
+/** Builds the TLS options for OpenSSL, which performs the handshake. Leaves out input that only Go would accept. */
 
 import type { Certificate } from './certificate.ts';
 import type { Chain } from './verify.ts';
@@ -36,8 +36,8 @@ export const caOption = (caCertificates: readonly Certificate[]): string[] =>
   withoutCycles(caCertificates.filter(canBeSent)).map(({ x509 }) => String(x509));
 
 /**
- * Whether OpenSSL can send a CA certificate: the handshake fails if it has a weak key or signature. Omitting such a
- * certificate is harmless, because a peer accepts it only if it is already among that peer's trusted CAs.
+ * Whether OpenSSL can send a CA certificate. The handshake fails if the certificate has a weak key or signature.
+ * Omitting such a certificate is harmless, because a peer would accept it only if the peer already trusts that CA.
  */
 export const canBeSent = ({ key, signatureFault, isSelfIssued }: Certificate): boolean =>
   (key.kind !== 'RSA' || key.fault === null) &&

@@ -29,8 +29,8 @@ export class PeerChains {
   readonly #maxLeakedBytes: number;
   #leakedBytes = 0;
   /**
-   * Caches the valid chains that only the leaky `getPeerX509Certificate` can read, by leaf fingerprint.
-   * `maxLeakedBytes` also bounds the size of this cache.
+   * Caches, by leaf fingerprint, the valid chains that can only be read with `getPeerX509Certificate`, which leaks
+   * memory. `maxLeakedBytes` also bounds the size of this cache.
    */
   readonly #unusual = new Map<string, readonly X509Certificate[]>();
 

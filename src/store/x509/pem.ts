@@ -10,7 +10,7 @@ export interface Block {
 
 /**
  * Extracts the PEM blocks. BEGIN and END must be on separate lines. All other text is skipped, including malformed
- * blocks, so a `#` before any line of a block comments it out.
+ * blocks. A `#` at the start of any of a block's lines therefore comments out the whole block.
  */
 export function blocksIn(contents: string): Block[] {
   const blocks: Block[] = [];

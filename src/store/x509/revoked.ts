@@ -84,7 +84,7 @@ function parse(der: Buffer): Crl {
 /** Whether a CRL was issued by the issuer of any certificate in a chain. Used only for warnings. */
 export function coversPath(crl: Crl, path: Chain): boolean {
   const ca = path.findLast(({ subject }) => subject === crl.issuer);
-  // If the chain ends at a trusted intermediate CA, its issuer's key is unknown, so only compare the names.
+  // If the chain ends at a trusted intermediate CA, the key of that CA's issuer is unknown, so compare only the names.
   return ca ? mayBeSignedBy(crl, ca) : path.at(-1)?.issuer === crl.issuer;
 }
 

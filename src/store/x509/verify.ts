@@ -167,7 +167,7 @@ function refusalOfLast(path: Chain, isTrusted: boolean, options: VerifyOptions):
 /** Returns why `issuer` may not act as a CA with `depth` intermediate CAs below it, or null if it may. */
 function issuerProblem(issuer: Certificate, depth: number, isTrusted: boolean): string | null {
   const { isCa, version, keyUsage, maxPathLength } = issuer;
-  // Versions 1 and 2 have no basic constraints, so such a certificate is a CA only if it is trusted.
+  // X.509 v1 and v2 certificates have no basic constraints, so one counts as a CA only if it is directly trusted.
   if (!(isCa ?? (isTrusted && version < 3))) return 'lacks CA:TRUE in its basic constraints';
   if (keyUsage?.signsCertificates === false) return 'lacks keyCertSign in its key usage';
   if (depth <= maxPathLength) return null;

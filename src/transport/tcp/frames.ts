@@ -94,7 +94,7 @@ export function frame(kind: FrameKind, body: Uint8Array = new Uint8Array(0)): Ui
   return frames(kind, [body]);
 }
 
-/** A pong has the count of received bytes (8 bytes, big-endian), and then a 1 if a message is arriving slowly. */
+/** A pong contains the received byte count (8 bytes, big-endian), then a byte that is 1 if a message arrives slowly. */
 const countBytes = 8;
 
 export function pongFrame({ receivedBytes, isSlow }: Pong): Uint8Array {

@@ -39,7 +39,7 @@ export interface Hello {
   readonly isDurable: boolean;
   /** See `TcpNetworkOptions`. */
   readonly about?: string | undefined;
-  /** The dialer's identity handshake: see `Gate`. Versions before 0.3.0 do not know it. */
+  /** The dialer's identity handshake: see `Gate`. Versions before 0.3.0 do not support this field. */
   readonly credentials?: string | undefined;
 }
 

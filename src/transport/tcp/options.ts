@@ -50,8 +50,8 @@ export interface TcpNetworkOptions {
       address: string | undefined,
     ) => Promise<string | null>;
     /**
-     * Replaces all other checks of certificates, including CA verification. It verifies a connection once, so
-     * turn off renegotiation in `secureOptions`.
+     * Replaces all other certificate checks, including CA verification. Each connection is verified only once, so turn
+     * off renegotiation in `secureOptions`.
      */
     readonly verifier?: Verifier;
   };
@@ -98,8 +98,8 @@ export interface TcpObserver {
   /**
    * Called when this node rejects an inbound connection from an unknown node, or for a protocol violation. Also called
    * when a dialed node fails the identity check. `peer` is null if unknown. `reason` includes the remote address.
-   * `about` is the remote node's metadata. `caller` has its host, its claimed but unverified name, and the error if its
-   * TLS handshake failed.
+   * `about` is the remote node's metadata. `caller` has the remote node's host, the unverified name that it claims, and
+   * the error if the TLS handshake failed.
    */
   onTurnedAway?(
     peer: string | null,
@@ -172,8 +172,8 @@ export const firstRetryMs = 50;
 export const maxRetryMs = 2000;
 
 /**
- * Caps the backoff while connections are refused, if identity checks are enabled. A peer that restarts without its data
- * must be dialed before it bootstraps a cluster of its own.
+ * The maximum reconnect backoff while a peer's port refuses connections, if identity checks are enabled. It is short
+ * because this node must reach a peer that restarts without its data before that peer bootstraps a new cluster.
  */
 export const maxClosedPortRetryMs = 250;
 

@@ -1,7 +1,7 @@
 /**
- * The unit in which `statfs` counts blocks. On Linux, that is `f_frsize`, which needs libuv 1.52 or newer.
- * `f_bsize` is the optimal transfer size. Both are large on ZFS and NFS, but on virtiofs they are 4 KiB and 1 MiB.
- * (libuv#4983)
+ * Determines the unit in which `statfs` counts blocks. On Linux, the unit is `f_frsize`, which Node.js reports only
+ * with libuv 1.52 or newer. `f_bsize` is the optimal transfer size, which may differ: both are large on ZFS and NFS,
+ * but on virtiofs `f_frsize` is 4 KiB and `f_bsize` is 1 MiB. (libuv#4983)
  */
 
 import { execFileSync } from 'node:child_process';

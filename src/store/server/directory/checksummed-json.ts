@@ -1,5 +1,5 @@
 /**
- * JSON with a checksum, which earlier versions read and write as plain JSON.
+ * A JSON file format with a checksum. Earlier releases can still read and write these files as plain JSON.
  *
  * The file begins with `{"checksum":"…",` and a newline, and the checksum covers the rest. An older version or a tool
  * such as jq keeps the field but changes the layout, in which case the checksum is ignored.

@@ -38,7 +38,7 @@ export function damagedFilesOf(
   const quarantine: MemberDamagedFiles['quarantine'] = async (approval, filesToKeep) => {
     const others: readonly string[] = [identityFile, stateFile, ...filesToKeep];
     const found = storeFilesAmong(await folders.namesIn(dataDir));
-    // Move the segments last. After a crash, they may be the only files that still name the node.
+    // Move the WAL segments last. If a crash interrupts the move, they may be the only record of the node's ID.
     const names = [identityFile, ...found.filter((name) => !others.includes(name)).reverse()];
     const paths = names.map((name) => join(dataDir, name));
     if (walDir === null)

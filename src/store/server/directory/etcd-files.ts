@@ -14,6 +14,9 @@ export function etcdSegments(directory: string, walDir: string | null): string[]
   return inWalDir.length > 0 ? inWalDir : etcdSegmentsIn(join(directory, 'member', 'wal'));
 }
 
-/** Whether a directory has etcd's database or log. The store's own `--wal-dir` may be member/wal, too. */
+/**
+ * Whether a directory contains etcd's database or log. A member/wal folder alone does not prove that, because this
+ * store's `--wal-dir` may have the same path.
+ */
 export const isEtcdDirectory = (directory: string): boolean =>
   namesIn(join(directory, 'member')).includes('snap') || etcdSegments(directory, null).length > 0;

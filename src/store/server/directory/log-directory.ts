@@ -1,6 +1,6 @@
 /**
  * `--wal-dir` keeps the segments of the Raft log in a separate directory. The data directory holds all other files and
- * records where the segments are. No version, including older ones, opens one directory without the other.
+ * records where the segments are. Every release, even an older one, refuses to open either directory without the other.
  */
 
 import { existsSync, readFileSync } from 'node:fs';
@@ -178,8 +178,8 @@ export function removeLogDirectory(dataDir: string): void {
 }
 
 /**
- * Makes `walDir` the WAL directory. A log in the data directory is moved there. A log anywhere else is never moved,
- * because this data directory may be a copy, and the log may belong to the original.
+ * Makes `walDir` the WAL directory. If the log is in the data directory, it is moved to `walDir`. A log anywhere else
+ * is never moved, because this data directory may be a copy, and the log may belong to the original.
  *
  * @throws Error when the member would start without its log, or with another member's log
  */

@@ -8,9 +8,9 @@ import type { OpenProblem, Problems } from '../log/problems.ts';
 export const pollMs = 250;
 
 /**
- * A link is full if at least `bytes` are queued, and the oldest have waited for at least `ms` and `roundTrips`. The
- * size threshold ignores a single lost packet, which delays only a few bytes. The round trip threshold allows for TCP
- * slow start, which needs six round trips for the largest request.
+ * A link is full if at least `bytes` are queued, and the oldest of them have waited for at least `ms` milliseconds and
+ * at least `roundTrips` round trips. The size threshold ignores a single lost packet, which delays only a few bytes.
+ * The round trip threshold allows for TCP slow start, which needs six round trips for the largest request.
  */
 const saturationThresholds = { bytes: 32 * 1024, ms: 500, roundTrips: 6 };
 
@@ -35,7 +35,7 @@ export function backlogReasons(
   return {
     cause: `the link was saturated for ${Math.ceil(fullMs / 1000)} of the last ${tooSlow.windowMs / 1000} s${rate}`,
     remedy:
-      'give the link more bandwidth, or write fewer bytes. If it should carry more, look for lost packets ("ss -ti") ' +
+      'give the link more bandwidth, or write fewer bytes. If it should already be fast enough, look for lost packets ("ss -ti") ' +
       'and high CPU load. If a member is catching up, wait. See docs/store/networks.md',
   };
 }

@@ -65,8 +65,8 @@ export function clusterViewOf(reports: readonly Report[]): ClusterView {
     faultToleranceOf(voters),
     ...(outgoing.length > 0 ? [faultToleranceOf(outgoing)] : []),
   );
-  // A leader without a quorum steps down, so assume a quorum if there is a leader whose report is missing. That leader
-  // may reach members that the others cannot.
+  // If there is a leader but its report is missing, assume that it has a quorum, because it would otherwise have
+  // stepped down. The leader may be able to reach members that the reporting members cannot.
   const assumesQuorum = leader !== undefined && leaderReport === undefined;
   return {
     members,
@@ -112,8 +112,8 @@ function memberViewOf(
   const [versionInfo = known] = views.filter(({ version }) => version !== '');
   const isLeader = node === leaderNode;
   const isConnected = views.some((view) => view.isConnected);
-  // An open connection is weak evidence that a member is up, because it outlives a pause by some seconds. Rely on it
-  // only for versions that cannot send a report.
+  // An open connection is weak evidence that a member is up, because it stays open for a few seconds after the member
+  // is paused. Rely on it only for versions that cannot send a report.
   const isSeenAlive = leaderReport ? isFollowing : predatesReports(versionInfo) && isConnected;
   const isUp = report !== undefined || isLeader || isSeenAlive;
   const follows = isFollowing || (leaderNode !== undefined && report?.leader === leaderNode);
@@ -154,7 +154,7 @@ const viewsOf = (node: string, reports: readonly Report[]): KnownMember[] =>
     .toSorted((a, b) => Number(b.node === node) - Number(a.node === node))
     .flatMap(({ members }) => members.filter((candidate) => candidate.node === node));
 
-/** Appends the feature level to version strings that differ only in their level. */
+/** Appends the feature level to a member's version if another member has the same version but a different level. */
 function withLevels(members: readonly MemberView[], reports: readonly Report[]): MemberView[] {
   const levelOf = ({ known }: MemberView): number | undefined =>
     viewsOf(known.node, reports).find(({ version }) => version !== '')?.level;

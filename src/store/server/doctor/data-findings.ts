@@ -125,7 +125,7 @@ export function corruptionFindings(
           severity,
           what: `${name} has a CORRUPT alarm, and refuses clients`,
           cause: 'its keys differ from those of a majority',
-          remedy: `check its disk and memory. With --rejoin, it replaces itself. Otherwise run "raftwright ctl member remove ${ID.toString(16)}", and add it again with an empty data directory`,
+          remedy: `check the member's disk and memory. With --rejoin, the member replaces its data automatically. Otherwise run "raftwright ctl member remove ${ID.toString(16)}", and add it again with an empty data directory`,
         },
       ];
     }
@@ -159,7 +159,7 @@ export function historyFindings(cluster: ClusterView): Finding[] {
         : `The history has not been compacted for ${since}`,
       cause: `the store keeps every version of every key, ${countText(length, 'revision')} so far, and grows with each write`,
       remedy:
-        'start all members with --auto-compaction-retention 1h, or with the longest time by which your watches may lag',
+        'start all members with --auto-compaction-retention 1h, or with a retention that covers the longest time that your watches may lag',
     },
   ];
 }

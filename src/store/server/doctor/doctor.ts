@@ -40,8 +40,8 @@ export interface DoctorOptions {
 const reportTimeoutMs = { min: 1000, max: 3000 };
 
 /**
- * While a report is missing, all members are asked this many times. The retries make up for lost messages, and replace
- * reports that predate an election.
+ * The maximum number of times that all members are asked for their reports while any report is missing. The retries
+ * make up for lost messages, and replace reports that predate an election.
  */
 const maxAttempts = 4;
 

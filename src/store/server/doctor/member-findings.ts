@@ -27,7 +27,7 @@ export function quorumFindings(cluster: ClusterView, takeProblems: TakeProblems)
       {
         severity,
         what: 'There is no quorum',
-        cause: `it needs ${countText(quorumOf(voters), 'voter')}, and ${namesWithVerb(missing, 'does', 'do')} not participate${isCutOff ? partitionHint : ''}`,
+        cause: `a quorum needs ${countText(quorumOf(voters), 'voter')}, and ${namesWithVerb(missing, 'does', 'do')} not participate${isCutOff ? partitionHint : ''}`,
         remedy:
           'bring these members up, each on its own data directory. Only if they are permanently lost, see "When a majority is lost" in docs/store/backup.md',
       },
@@ -78,13 +78,13 @@ export function unreachableFindings(
     const defaults = isAdded
       ? {
           cause: `no member has joined from ${addressOf(member)}`,
-          remedy: `start it with --initial-cluster-state existing, or undo the change with ${removal}`,
+          remedy: `start the added member with --initial-cluster-state existing, or undo the change with ${removal}`,
         }
       : {
           cause: member.isConnected
             ? `it accepts connections at ${addressOf(member)}, but sends nothing: it is paused, or cannot connect back`
             : `no member responds at ${addressOf(member)}: it is stopped, paused or partitioned`,
-          remedy: `start it, or check its log, its machine and the network${lastResort}`,
+          remedy: `start the member, or check its log, its machine and the network${lastResort}`,
         };
     const reasons = problems.length > 0 ? reasonsOf(problems) : defaults;
     return {
@@ -172,14 +172,17 @@ export function progressFindings(cluster: ClusterView, takeProblems: TakeProblem
         what: `${name} is running, but its report has not arrived`,
         cause:
           'the member is overloaded or has just stopped, or its link to the queried member is down',
-        remedy: 'retry. If it persists, check its log, its load and the network',
+        remedy:
+          'retry. If the report is still missing, check the network, and the log and load of that member',
       };
     }
     if (report?.takesPart === false && !isExplained) {
       return {
         what: `${name} is running, but is not admitted yet`,
-        cause: 'a majority of the members has not admitted it, or it has lost data',
-        remedy: 'start a majority of the members. Its log says what it is waiting for',
+        cause:
+          'the member has not been admitted by a majority of the members, or has lost its data',
+        remedy:
+          'start a majority of the members. The log of the affected member says what it is waiting for',
         ...logged,
       };
     }
@@ -197,7 +200,7 @@ export function progressFindings(cluster: ClusterView, takeProblems: TakeProblem
         cause:
           'the member is catching up after a start or an outage, or its disk, CPU or network is too slow',
         remedy:
-          'retry in a minute. If the lag does not shrink, check its disk, its load and the network',
+          'retry in a minute. If the lag does not shrink, check the network, and the disk and load of that member',
       };
     }
     if (report?.leader !== '' || isExplained) return undefined;

@@ -42,8 +42,8 @@ export interface ReporterOptions {
 }
 
 /**
- * Progress is measured against an earlier Raft status sample. The sample's age follows the peer timeout, within these
- * bounds.
+ * Bounds on the age of the earlier Raft status that the current status is compared with to measure progress. Within
+ * these bounds, the age depends on the peer timeout.
  */
 const sampleAgeSeconds = { min: 3, max: 30 };
 
@@ -173,7 +173,7 @@ export class Reporter {
     const { membership, peers } = status;
     const { member, flags, guard, levels, version } = this.#options;
     const listed = listedMembers(member);
-    // A new member is not in its own list until it has received the log.
+    // A new member is missing from its own copy of the member list until it has received the log.
     const ownEntry = {
       ID: member.id,
       name: flags.name,

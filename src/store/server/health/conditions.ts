@@ -218,7 +218,7 @@ export const conditions: { readonly [key: string]: ConditionCheck } = {
     return {
       what: 'alarm CORRUPT: the keys of a member differ from those of the majority',
       peer,
-      cause: `the hash of the keys of ${peer} differs, so it serves no clients`,
+      cause: `the keyspace hash of ${peer} differs from that of the majority, so ${peer} serves no clients`,
       remedy: phrase`check the disk and the memory of ${peer}, and restart it with ${rejoinSetting}, unless it has that flag. It then replaces itself${when}`,
       failedCheck: nodes.includes(member.node) && 'data_corruption',
       outage: nodes.includes(member.node) && 'corrupt',
@@ -236,7 +236,7 @@ export const conditions: { readonly [key: string]: ConditionCheck } = {
     return {
       what: 'the quota is nearly used up',
       ...quotaReasons(member, quota),
-      // Delay the warning while a compaction for space may still help.
+      // Delay the warning if automatic compaction may still free enough space.
       logDelayMs: replayLogDelayMs(member) + (quota.spaceCompaction ? 10_000 : 0),
     };
   },
@@ -292,7 +292,7 @@ export const conditions: { readonly [key: string]: ConditionCheck } = {
 };
 
 const stallCauses = {
-  partitioned: 'the member has no leader, and the other voters may have one',
+  partitioned: 'the member has no leader, but the other voters may have one',
   diskFull: 'the member has no disk space for the log',
   stalled: 'the member is not keeping up with the log',
 } as const;

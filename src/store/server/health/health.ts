@@ -82,9 +82,9 @@ export class Health {
   }
 
   /**
-   * The conditions that make it unsafe to stop the next member in a rolling restart. Read this after a linearizable
-   * read, because log replay passes through old configurations. Being a permanent learner does not count, because
-   * the quorum never needs one.
+   * The conditions that make it unsafe to stop the next member in a rolling restart. Do a linearizable read first,
+   * because the member passes through old configurations while it replays the log. The `learner` condition is excluded,
+   * because a permanent learner is never needed for a quorum.
    */
   get readinessBlockers(): Condition[] {
     return [...this.evaluate()].flatMap(([key, it]) =>

@@ -14,8 +14,8 @@ const sampleWindowMs = 5 * 60_000;
 export const pollMs = 250;
 
 /**
- * The disk counts as slow after `syncs` consecutive fsyncs of at least `ms`. Isolated slow ones also occur under CPU
- * load.
+ * The disk counts as slow after `syncs` consecutive fsyncs that each take at least `ms`. A single slow fsync is not
+ * enough, because CPU load can also cause one.
  */
 const slowThresholds = { syncs: 10, ms: 50 };
 
@@ -106,7 +106,7 @@ export class LogDiskMonitor {
     return this.#clock.now() - this.#behindAtMs < recoveryMs;
   }
 
-  /** Whether this disk has stalled recently, and those of the majority were about as slow. */
+  /** Whether this disk has stalled recently, while the disks of a majority of the voters were about as slow. */
   get isStallShared(): boolean {
     return this.#clock.now() - this.#stalledAtMs < recoveryMs && !this.wasRecentlyBehind;
   }

@@ -16,7 +16,7 @@ import { attempt } from '../net/unary.ts';
 import { pollMs } from './log-disk-monitor.ts';
 import { alwaysServed, type IsServed, neverInterrupted, servedInOutage } from './outage-methods.ts';
 
-/** The list of open calls is not pruned below this length. */
+/** Between polls, finished calls are pruned only if the list of open calls has more entries than this. */
 const minPrunedCalls = 64;
 
 export class OutageGate {
@@ -32,8 +32,8 @@ export class OutageGate {
     let wasInOutage = false;
     clock.every(pollMs, () => {
       const isInOutage = member.outage !== null;
-      // Interrupt open calls one poll after the outage begins, because the leader may still respond to forwarded
-      // writes.
+      // Wait one poll interval after the outage begins before interrupting open calls, because the leader may still
+      // respond to forwarded writes.
       if (isInOutage && wasInOutage) this.#interrupt();
       wasInOutage = isInOutage;
       this.#prune();

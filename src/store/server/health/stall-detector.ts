@@ -25,7 +25,7 @@ const stallElectionTimeouts = 3;
  */
 const notifyAfterMs = 2 * pollMs;
 
-/** A stall within this time after a recovery is a relapse. */
+/** A new stall within this time after a recovery counts as a recurrence of the previous stall. */
 const relapseWindowMs = 60_000;
 
 const retryMs = 50;
@@ -51,7 +51,7 @@ export class StallDetector {
   #isProbing = false;
   /** How long the probe has waited without progress. */
   #waitedMs = 0;
-  /** The trailing part of `#waitedMs` during which other members may have been serving. */
+  /** The most recent part of `#waitedMs`, during which other members may have been serving clients. */
   #stalledAloneMs = 0;
   #recoveredAtMs = Number.NEGATIVE_INFINITY;
   #previous = { appliedIndex: 0, commitIndex: 0, revision: 0 };
@@ -144,7 +144,7 @@ export class StallDetector {
     return appliedIndex > previous.appliedIndex || revision > previous.revision;
   }
 
-  /** Whether the member only waits for large entries on a slow link. */
+  /** Whether the member is behind only because large entries are still arriving over a slow link. */
   #isReceiving({ leader, appliedIndex, commitIndex }: RaftStatus): boolean {
     const { member, intake, clock } = this.#options;
     if (leader === null || intake.shortfall !== null) return false;

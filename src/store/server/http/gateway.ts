@@ -42,7 +42,7 @@ export interface GatewayOptions {
   readonly maxMessageBytes: number;
   /** Tracks the open calls of stream methods. */
   readonly openStreams?: OpenStreams;
-  /** Counts the calls, like those over gRPC. */
+  /** Counts gateway calls in the same way as gRPC calls. */
   readonly observer?: CallObserver;
   /** Default: no limits. */
   readonly account?: MemoryAccount;

@@ -46,7 +46,7 @@ const notAllowed = text(405, 'Method Not Allowed\n');
 /** The HTML of the store's web page, cached at the first request. */
 let page: string | null = null;
 
-/** A health check waits this long for a quorum, or two election timeouts. In milliseconds. */
+/** How long a health check waits for a quorum, in milliseconds; raised to two election timeouts if that is longer. */
 const healthTimeoutMs = 5000;
 
 /** Serves an HTTP request. If the handler throws, responds with status 500 and rejects the returned promise. */
@@ -131,7 +131,7 @@ function routeOf(
       };
     case '/metrics':
       return () => text(200, textFormat.encode(registry.collect()), 'text/plain; version=0.0.4');
-    // etcd shows Go's variables here. The store shows only those of Raft.
+    // etcd serves Go's `expvar` variables at this path. This store serves only the Raft status.
     case '/debug/vars':
       return () => {
         const {
@@ -212,7 +212,8 @@ function probeResponse(
 }
 
 /**
- * Whether a linearizable read fails or times out. Returns false without reading if that check is already known to fail.
+ * Whether a linearizable read fails or times out. Skips the read and returns false if a health condition already
+ * reports the `linearizable_read` check as failed.
  */
 async function hasReadFailed(member: Member, health: Health): Promise<boolean> {
   if (health.readinessBlockers.some(({ failedCheck }) => failedCheck === 'linearizable_read'))

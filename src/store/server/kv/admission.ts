@@ -99,7 +99,7 @@ export class Admission {
       });
     }
     const { code, message } = apiError('noSpace');
-    // Clients match the exact message for puts. etcd refuses no deletion, so the message for deletions can say more.
+    // For puts, clients match etcd's exact message. etcd never refuses a deletion, so that message can include advice.
     throw new GrpcError(code, hasPut ? message : `${message}: ${deletionAdvice}`);
   }
 
@@ -118,7 +118,7 @@ export class Admission {
     return estimate;
   }
 
-  /** Returns whether the database size is final. If not, and the quota is exceeded, starts a compaction. */
+  /** Returns whether the database size is final. If it is not final and exceeds the quota, starts a compaction. */
   #settleSize(): boolean {
     const { member, quota } = this.#options;
     if (quota.isSettled) return true;
@@ -145,7 +145,7 @@ export class Admission {
 const deletionAdvice =
   'this deletion needs more disk space than is left. Compact the history. Then delete fewer keys at a time, and compact after each batch. Or add space';
 
-/** Charges a call's memory to its client during a wait. An error ends the call. */
+/** Counts a call's memory against its client's limit while `wait` runs. If `wait` fails, the call fails. */
 function chargeWhileWaiting(
   call: UnaryCall,
   bytes: number,

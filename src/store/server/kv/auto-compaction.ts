@@ -40,7 +40,7 @@ export function compactRegularly(options: AutoCompactionOptions): void {
     return;
   }
   const intervalMs = Math.min(maxIntervalMs, Math.max(1000, retention.ms / 10));
-  /** The samples, oldest first. Downtime is unknown, and does not count towards their age. */
+  /** The revision samples, oldest first. Their ages exclude the time that the member was down, which is unknown. */
   let samples: readonly Sample[] = file.load();
   let polledMs = clock.now();
   clock.every(intervalMs, () => {
@@ -55,7 +55,8 @@ export function compactRegularly(options: AutoCompactionOptions): void {
     ) {
       samples = [...samples, { ageMs: 0, revision }];
     }
-    // Keep the newest sample outside the retention period, so that this or a later leader can retry its compaction.
+    // Of the samples that are older than the retention period, keep the newest, so that this leader or a later one can
+    // retry the compaction at its revision.
     const lastExpired = samples.findLastIndex(({ ageMs }) => ageMs >= retention.ms);
     compact(samples[lastExpired]?.revision ?? 0);
     samples = samples.slice(Math.max(0, lastExpired));

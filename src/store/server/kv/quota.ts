@@ -1,4 +1,4 @@
-/** Compares the database size with the quota. admission.ts refuses the puts. */
+/** Compares the database size with the quota. If the quota is exceeded, admission.ts rejects puts. */
 
 import type { Member } from '../member/member.ts';
 import type { SpaceReports } from '../space/reports.ts';
@@ -9,7 +9,7 @@ export class Quota {
   readonly bytes: number;
   /** The last change of the NOSPACE alarm: a refused put has raised it, or a client has disarmed it. */
   alarm: 'raised' | 'disarmed' | null = null;
-  /** Null if the member does not compact for space. */
+  /** Null unless the member compacts the history automatically when space runs low. */
   readonly spaceCompaction: SpaceCompaction | null;
   readonly #member: Pick<Member, 'machine' | 'hasCaughtUp'>;
   readonly #disks: Pick<SpaceReports, 'isShort'>;
@@ -54,8 +54,8 @@ export class Quota {
   }
 
   /**
-   * Whether waiting would not change the database size. The size is too high until garbage collection has measured how
-   * much the last compaction has freed. Calls wait for that, so that all members respond alike.
+   * Whether the database size is final. After a compaction, the size is overestimated until garbage collection has
+   * measured how much was freed. Calls wait for the final size, so that all members give the same response.
    */
   get isSettled(): boolean {
     return this.#member.machine.size.isSizeExact && this.isExceeded === this.isUsedUp;

@@ -16,7 +16,7 @@ import { attempt } from '../net/unary.ts';
 interface QueuedRead {
   readonly read: () => void;
   readonly call: RequestContext;
-  /** The bytes that are charged to the caller's account. */
+  /** The memory that this read holds, which counts against its client connection's limit. */
   readonly bytes: number;
 }
 

@@ -119,7 +119,7 @@ export function serveTransaction(
   });
 }
 
-/** The maximum number of comparisons and ranges that a transaction reads, with those of nested ones. */
+/** The maximum number of comparisons and ranges that a transaction reads, including its nested transactions. */
 function partsOf({ compare, success, failure }: TxnRequest): number {
   const partsIn = (branch: TxnRequest['success']): number =>
     branch.reduce((sum, { requestTxn }) => sum + (requestTxn ? partsOf(requestTxn) : 1), 0);

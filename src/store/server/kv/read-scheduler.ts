@@ -129,7 +129,7 @@ export class ReadSlot {
     return this.#view;
   }
 
-  /** Marks the read as long now, so that little work is lost if it must restart: see `VersionsView`. */
+  /** Classifies the read as long-running early, so that little work is lost if it must restart: see `VersionsView`. */
   readonly onLong = (): void => {
     this.#quickSteps = 0;
   };

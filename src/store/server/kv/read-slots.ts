@@ -25,7 +25,7 @@ export class ReadSlots {
   readonly #clock: Pick<Clock, 'after' | 'now'>;
   readonly #isAdaptive: boolean;
   #slots: number;
-  /** The estimated duration of the last read, had no other reads run concurrently. */
+  /** An estimate of how long the last read would have taken without concurrent reads. */
   #uncontendedMs = 0;
   #running = 0;
   readonly #runningByAccount = new Map<MemoryAccount, number>();

@@ -8,7 +8,7 @@ import { samplesFile } from '../directory/files.ts';
 import { realFiles, type TextFiles } from '../directory/text-files.ts';
 
 export interface Sample {
-  /** For at least this long, the keyspace has had this revision or a later one. In milliseconds. */
+  /** The minimum time since the keyspace reached `revision`, in milliseconds. */
   readonly ageMs: number;
   readonly revision: number;
 }

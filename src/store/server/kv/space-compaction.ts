@@ -2,8 +2,8 @@
  * `--auto-compaction-mode space`: the history stays until the quota or a disk is nearly full. Then its oldest part is
  * compacted, step by step, until there is enough free space or no history is left.
  *
- * Any member may compact, because the leader may have another mode. Members that act at the same time choose about the
- * same revision.
+ * Any member may propose such a compaction, because the leader may use a different `--auto-compaction-mode`. Members
+ * that propose one at the same time choose about the same revision.
  */
 
 import type { Clock } from '../../../replica/index.ts';

@@ -22,7 +22,7 @@ export class LeaseAges {
   readonly leases: LeaseReader;
   readonly #thresholds: Thresholds;
   #elapsedMs = 0;
-  /** When each lease was granted or renewed, in `#countedMs`. */
+  /** When each lease was granted or last renewed, on the time scale of `#elapsedMs`. */
   readonly #renewedMs = new Map<Lease, number>();
   /** The time of renewal for leases that `#renewedMs` lacks. */
   #defaultRenewedMs = 0;
@@ -84,7 +84,8 @@ export class LeaseAges {
   }
 
   /**
-   * Adopts the remaining time reported by the leader, unless a renewal was logged since the request.
+   * Adopts the remaining TTL that the leader reported, unless a log entry has renewed the lease since this member
+   * asked.
    *
    * @param seconds the time that the lease has left, rounded down; -1 if it has ended
    * @param loggedTerm the leader's term; 0 if it does not write renewals to the log

@@ -49,7 +49,7 @@ interface Timing {
   deadlineMs: number;
   /** The lease's bucket in the timer wheel `#periods`. */
   period: number;
-  /** The clock time at which this leader proposed the last logged renewal. */
+  /** The `clock.now()` time at which this leader proposed the lease's most recent renewal entry in the Raft log. */
   loggedMs: number | null;
   /** Whether a renewal is being written to the log. */
   isLogging: boolean;
@@ -178,8 +178,8 @@ export class LeaseClock {
   }
 
   /**
-   * Restarts a lease's TTL. Returns the time that the client may rely on, in seconds; 0 if there is no such lease. If
-   * the log lacks a recent renewal of a long lease, the result is only the minimum that a new leader would give it.
+   * Restarts a lease's TTL. Returns the TTL that the client may rely on, in seconds; 0 if there is no such lease. For a
+   * long lease with no recent renewal in the Raft log, returns only the minimum TTL that a new leader would assign.
    */
   renew(id: bigint): number {
     const timing = this.#timingOf(id);
@@ -254,7 +254,7 @@ export class LeaseClock {
     return expired.length > 0 ? this.#expire(expired) : null;
   }
 
-  /** Expires leases, in batches. On a high-latency network, the commands overlap. */
+  /** Expires leases in batches. On a high-latency network, several expiry commands are in flight at once. */
   async #expire(timings: readonly Timing[]): Promise<void> {
     const { term } = this;
     const { clock, thresholds } = this.#options;

@@ -21,7 +21,7 @@ export interface LeaseTime {
   readonly term: number;
   /** The granted TTL, if the leader has sent it. */
   readonly ttl: number | undefined;
-  /** The revision of the state that the leader has read. */
+  /** The leader's revision when it read the lease. */
   readonly revision: number;
 }
 
@@ -135,7 +135,8 @@ export class LeaseTimes {
     const ids = requests.map(({ id }) => id);
     const number = this.#nextNumber++;
     const untilMs = clock.now() + member.timeoutMs;
-    // Fallback if the leader sends no revision. As in etcd, a lease reported as alive had not expired at this revision.
+    // Use the local revision if the leader's response has none. As in etcd, a lease that is reported as alive had not
+    // expired at the revision in the response.
     const { revision: localRevision } = member;
     let last = { term: 0, resendAtMs: 0 };
     const poll = (): void => {

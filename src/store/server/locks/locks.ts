@@ -75,7 +75,7 @@ export class Locks {
     this.#options = options;
   }
 
-  /** Returns locks that act for a call, with the permissions of its user. */
+  /** Returns a `Locks` instance that acts on behalf of a client call, with the permissions of that call's user. */
   as(client: Pick<RequestContext, 'identity' | 'account'>): Locks {
     return new Locks({
       ...this.#options,
@@ -89,8 +89,9 @@ export class Locks {
    * Acquires a lock or wins an election: creates a key, or reuses the lease's existing one, and waits until it is first
    * in the queue. If the signal is aborted, deletes the key, and revokes the lease if this call granted it.
    *
-   * If the member goes out of service, a key with a client's lease is kept, as after a crash. By the time a deletion
-   * arrived, the client might have acquired the lock with that key on another member.
+   * If the member goes out of service, a key attached to a lease that the client supplied is kept, as after a crash.
+   * Deleting the key would be unsafe: before the deletion is applied, the client might acquire the lock with the same
+   * key through another member.
    */
   async acquire(
     name: string,
@@ -151,7 +152,8 @@ export class Locks {
         this.#read(key, { rangeEnd: '' }),
       ]);
       if (own.kvs[0]?.createRevision !== revision) throw unknownError('mutex: session is expired');
-      // Retry if this client's key was read before the earlier waiters' keys, because it may have expired in between.
+      // Retry if this client's key was read at an older revision than the keys ahead of it in the queue, because the
+      // client's key may have expired between the two reads.
       if (own.revision < before.revision) continue;
       const [last] = before.kvs;
       if (last === undefined) {

@@ -41,7 +41,7 @@ export function failureOf(error: unknown, directory: string): Failure {
   return { code, text: withRemedy(textOf(error), error) };
 }
 
-/** Explains why a running member has halted. Only an unknown error keeps the stack trace of `reason`. */
+/** Explains why a running member has halted. `reason`, with its stack trace, is shown only for an unknown error. */
 export function failureOfHalt(reason: string, cause: unknown, directory: string): Failure {
   if (isStorageError(cause) || cause instanceof PhrasedError) return failureOf(cause, directory);
   return { code: codeOf(cause), text: withRemedy(reason, cause) };

@@ -1,8 +1,8 @@
 /**
  * Lets a member survive errors of its background tasks.
  *
- * The replica does not use this clock, because it must stop when its log fails or when the core or state machine
- * throws.
+ * The replica does not use `catchingClock`, because the replica must stop when its log fails, or when the Raft core or
+ * the state machine throws.
  */
 
 import { messageOf } from '../../../common/message-of.ts';

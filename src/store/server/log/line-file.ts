@@ -169,7 +169,7 @@ export class LineFile {
     try {
       for (const line of this.#lines.splice(0)) writeSync(this.#file.handle.fd, `${line}\n`);
     } catch {
-      // Drop the lines, because this is the last chance to write them.
+      // The write failed, and there will be no chance to retry it, so the lines are dropped.
     }
   }
 

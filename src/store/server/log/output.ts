@@ -96,8 +96,8 @@ export function standardOutput(
   name: 'stdout' | 'stderr',
   lossLine: OutputOptions['lossLine'],
 ): Output {
-  // Accessing the stream puts a socket in non-blocking mode. The handler ignores failed writes of Node.js's own
-  // warnings.
+  // If stdout or stderr is a socket, accessing the stream puts it in non-blocking mode. The error handler ignores
+  // failures to write Node.js's own warnings.
   const { fd } = process[name].on('error', () => {});
   const nonBlockingFd = reopenNonBlocking(fd);
   return new Output({

@@ -1,7 +1,7 @@
 /**
- * The first revision of a restored cluster. It must be above every revision that a client has seen, even after an
- * earlier restore of the same backup. The backup does not record those, so the revision comes from the time of day. The
- * members agree on it through the log: see member/after-restore.ts.
+ * Chooses the first revision of a restored cluster. It must be higher than every revision that a client has seen, even
+ * in a cluster that was restored earlier from the same backup. The backup does not record those revisions, so the first
+ * revision is derived from the time of day. The members agree on it through the log: see member/after-restore.ts.
  */
 
 import { int } from '../../../rpc/protobuf/fields.ts';

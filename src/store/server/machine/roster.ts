@@ -208,7 +208,7 @@ export function parsePublication(bytes: Uint8Array): Publication {
   throw new Error('malformed publish command: missing name or client URLs');
 }
 
-/** @throws Error when the bytes are not a valid `Renewal` */
+/** @throws Error when the bytes are not a valid `MemberRenewal` */
 export function parseRenewal(bytes: Uint8Array): MemberRenewal {
   const value: Partial<MemberRenewal> = JSON.parse(Buffer.from(bytes).toString());
   const { node, peerURLs } = value;

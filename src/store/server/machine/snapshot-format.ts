@@ -12,7 +12,10 @@ import { everything } from '../../mvcc/ordered-map.ts';
 import type { KeyValue } from '../../mvcc/requests.ts';
 import { defaultThresholds, type Thresholds } from '../../tuning/thresholds.ts';
 
-/** The format names. 0.3.0 and older write `mvcc1` at feature level 0; it contains all versions and changes inline. */
+/**
+ * The snapshot format names. Releases up to 0.3.0 write `mvcc1` at feature level 0. That format contains all key
+ * versions and changes inline.
+ */
 const formats = ['mvcc1', 'mvcc2'] as const;
 
 /** The entry tags. The first three occur only in `mvcc1`. `kept` holds the size of the versions in the tables. */

@@ -1,6 +1,6 @@
 /**
- * A command with the identity of the client that sent it: the length of the user's name in two bytes, the name, `since`
- * in eight bytes (0 for null), and the command.
+ * A command together with the identity of the client that sent it. The encoding is the length of the user name (two
+ * bytes), the user name, `Identity.since` (eight bytes, 0 for null), and the command.
  */
 
 import type { Identity } from '../../mvcc/access.ts';

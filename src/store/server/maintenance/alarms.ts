@@ -74,8 +74,8 @@ export function alarmMethod(member: Member, options: AlarmOptions): Method {
     const disarm = (): void => {
       const nodes = machine.roster.nodesWith(replica.status().membership);
       const node = nodes.find((other) => member.idOfMember(other) === memberID);
-      // Accept any member's ID for NOSPACE: each member lists it under its own ID, and the client may have listed it
-      // elsewhere.
+      // Accept any member's ID for NOSPACE. Each member reports this alarm under its own ID, and the client may have
+      // fetched the alarm list from another member.
       const isElsewhere = type === alarmTypes.NOSPACE && node !== member.node;
       const name = isElsewhere
         ? quota.isFull && 'NOSPACE'

@@ -61,7 +61,7 @@ export class CorruptionCheck {
   /** The revision that the leader last asked for, and each member's hash at it. */
   #revision = 0;
   #hashes = new Map<string, number>();
-  /** The members whose hashes are outstanding, and the time until which they delay the next check. */
+  /** The members that have not sent their hashes yet. The next check waits for them until `untilMs`. */
   #awaited = { nodes: new Set<string>(), untilMs: 0 };
   #dueMs: number;
   #runningHashes = 0;
@@ -146,7 +146,8 @@ export class CorruptionCheck {
     } catch (error) {
       // The revision may have been compacted meanwhile.
       if (error instanceof RefusedRequest) return;
-      // Suppress errors from tables closed during shutdown: timers no longer fire then, so this wait never resolves.
+      // Wait for a timer before rethrowing. During shutdown timers no longer fire, so this suppresses the errors caused
+      // by closing the tables.
       await wait(clock, 0);
       throw error;
     }
@@ -171,8 +172,8 @@ export class CorruptionCheck {
 }
 
 /**
- * The members whose hash is not that of a majority of the voters. None if there is no such majority. Learners are
- * compared, but their hashes decide nothing.
+ * The members whose hash differs from the one that a majority of the voters share. Empty if there is no such majority.
+ * Learners are checked too, but do not count towards the majority.
  */
 export function divergentMembers(
   hashes: ReadonlyMap<string, number>,

@@ -25,7 +25,7 @@ import { type AlarmOptions, alarmMethod } from './alarms.ts';
 import { hashOf } from './hash.ts';
 
 export interface MaintenanceOptions extends AlarmOptions {
-  /** Resolves when the last compaction has freed what it can. */
+  /** Resolves when all disk space that the last compaction can free has been freed. */
   readonly freeSpace: () => Promise<void>;
   /** Stops serving clients, and resolves when the member can safely be shut down. */
   readonly drain: () => Promise<void>;

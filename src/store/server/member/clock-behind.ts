@@ -16,7 +16,10 @@ export interface PastTime {
 /** A date before this code was written. A clock that shows an earlier one is wrong. */
 const earliestValidMs = Date.UTC(2026, 0, 1);
 
-/** The clocks of other machines, and the time zones of file systems, may be ahead by this much. In milliseconds. */
+/**
+ * How far a timestamp may be in the future, because of another machine's clock or a file system's time zone. In
+ * milliseconds.
+ */
 const toleranceMs = 24 * 3_600_000;
 
 const dayOf = (timeMs: number): string => new Date(timeMs).toISOString().slice(0, 10);

@@ -36,8 +36,8 @@ export class Isolation {
 }
 
 /**
- * Refuses calls that require a leader while there is none, before they have any effect, and ends such streams when the
- * member is isolated. Their clients then use another member.
+ * While there is no leader, rejects calls that require one, before they have any effect. Open streams that require a
+ * leader are ended when the member is isolated. The clients then use another member.
  */
 export function withRequiredLeader(
   methods: ReadonlyMap<string, Method>,

@@ -76,7 +76,7 @@ export interface RequestContext {
    * memory limits never reject them.
    */
   readonly account?: MemoryAccount;
-  /** The client call on whose behalf the operation runs, if that is not this object itself. */
+  /** The client call on whose behalf the operation runs. Omitted if this context is itself that call. */
   readonly client?: object | undefined;
   /**
    * The client connection, for queueing a command that has no `account`. A command with neither field is exempt from
@@ -123,7 +123,9 @@ export class Member {
   outage: Outage | null = null;
   /** Returns the corruption that a member has reported, or null. */
   readonly damageOf: (node: string) => string | null;
-  /** While true, this member leaves it to the others to finish a restore: see after-restore.ts. */
+  /**
+   * While true, this member does not finish a pending restore, and waits for another to do so: see after-restore.ts.
+   */
   defersRestore = false;
   readonly #onCommand: OnCommand | undefined;
   /** The highest index of a command that this member has acknowledged. */
@@ -289,7 +291,7 @@ export class Member {
   /** Takes a new snapshot, to release the tables that the previous one pins on disk. See `Replica.snapshotSoon`. */
   renewSnapshot(isUrgent = false): void {
     this.replica.snapshotSoon(isUrgent);
-    // A snapshot needs a new entry, and the cluster may be idle.
+    // A snapshot can only be taken after a new log entry, and an idle cluster would not append one.
     this.#addEmptyEntry();
   }
 
@@ -304,8 +306,9 @@ export class Member {
   }
 
   /**
-   * The database size reported to etcd tools. They compare it with the quota, and defragment if much of it is unused,
-   * so it equals the size counted against the quota, all reported as in use. Never 0, because tools divide by it.
+   * The database size reported to etcd tools. The tools compare this size with the quota, and defragment if much of it
+   * is unused. The member therefore reports the size that counts against the quota, and reports all of it as in use.
+   * Never 0, because tools divide by it.
    */
   get databaseBytes(): number {
     return Math.max(1, this.machine.size.databaseBytes);
@@ -388,7 +391,7 @@ function commandOutcomeOf(outcome: Outcome<Uint8Array>): CommandOutcome {
   return { outcome: 'refused', error: apiError(refusal).message };
 }
 
-/** The error for a request that was not answered. UNAVAILABLE says that a write may have happened. */
+/** The error for a request that did not complete. With the code UNAVAILABLE, a write may still have been applied. */
 function errorOf(
   outcome: Exclude<Outcome<unknown>, { kind: 'done' }>,
   account?: MemoryAccount,
@@ -401,7 +404,7 @@ function errorOf(
     case 'noLeader':
       return apiError('noLeader');
     default:
-      // etcd returns DEADLINE_EXCEEDED for such a write, which makes its own client library resend it.
+      // etcd reports a write that timed out as DEADLINE_EXCEEDED, which makes etcd's client library resend the write.
       return apiError('timedOut');
   }
 }

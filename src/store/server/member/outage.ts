@@ -8,8 +8,8 @@ import { apiError } from '../../api/errors.ts';
 export type Outage = 'partitioned' | 'diskFull' | 'stalled' | 'corrupt';
 
 /**
- * The error for an interrupted call, which may still take effect. etcd's Go client resumes streams after UNAVAILABLE,
- * unless it recognises the message.
+ * The error for an interrupted call, which may still take effect. The message is not one of etcd's, because etcd's Go
+ * client resumes a stream after UNAVAILABLE only if it does not recognize the message.
  */
 export const interrupted: GrpcError = new GrpcError(
   codes.unavailable,

@@ -48,14 +48,16 @@ export interface ClientEvents {
 export const progressBytes: number = 16 * 1024;
 
 /**
- * A client counts as stalled after `first` without progress, plus some round trips. For a client that is known to be
- * slow the limit is `slow`, because low bandwidth or lost packets cause pauses of seconds. In milliseconds.
+ * How long a client may make no progress before it counts as stalled, in milliseconds. The limit is normally `first`
+ * plus a few round trips. It is `slow` for a client that is known to be slow, because low bandwidth or packet loss
+ * causes pauses of several seconds.
  */
 const stallMs = { first: 2000, slow: 20_000 };
 const stallRoundTrips = 4;
 
 /**
- * Progress during this many initial polls may only be kernel buffers filling up, so it does not mark a client as slow.
+ * Progress in the first few polls does not mark a client as slow, because it may only be the kernel's buffers filling
+ * up. This is the number of those polls.
  */
 const bufferFillPolls = 2;
 
@@ -77,7 +79,7 @@ class RequestShare extends MemoryShare {
   }
 }
 
-/** Accounts for response memory lazily, only when it is short, so that socket writes need no callback. */
+/** Recounts the memory held by responses only when memory runs low, so that socket writes need no callback. */
 class ResponseShare extends MemoryShare {
   readonly #recount: () => void;
 
@@ -174,8 +176,8 @@ export class Client implements MemoryAccount {
   }
 
   /**
-   * Returns the number of consecutive polls in which the client was silent. Must be called periodically. Reading counts
-   * as activity, because the member stops reading from a client with a large backlog.
+   * Returns the number of consecutive polls in which the client was silent. Must be called periodically. A client that
+   * reads its responses is not silent, because the member stops receiving from a client with a large backlog.
    */
   countSilence(): number {
     const activityCount =

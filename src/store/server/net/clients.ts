@@ -1,6 +1,7 @@
 /**
- * The connections of clients, and their limits. Each needs a file descriptor, and memory for its calls. When either is
- * short, idle and stalled connections are closed. Beyond the limit, a few are reserved for health checks.
+ * Tracks and limits client connections. Each connection needs a file descriptor, and memory for its calls. When
+ * descriptors or memory run low, idle and stalled connections are closed. A few connections beyond the limit are
+ * reserved for health checks.
  */
 
 import { remoteHostOf } from '../../../common/socket-address.ts';
@@ -42,7 +43,7 @@ export interface ClientsOptions {
   readonly thresholds: Thresholds;
   /** How many file descriptors clients may have now. */
   readonly descriptors: () => number;
-  /** The maximum number of new, and of active, connections in each pool reserved for health checks. */
+  /** In each pool reserved for health checks, the limit on new connections, and also the limit on active ones. */
   readonly reservePartSize: number;
   /** Without this, clients are not pinged. */
   readonly keepalive?: Keepalive | null;
@@ -164,7 +165,7 @@ export class Clients {
     const isFileLimit = limit === descriptors();
     problems.note('connections', {
       what: 'clients have too many connections',
-      cause: `${isFileLimit ? 'the limit of open files' : 'the memory budget'} allows ${limit}. Idle connections are closed, and new ones only serve health probes`,
+      cause: `${isFileLimit ? 'the limit of open files' : 'the memory budget'} allows ${limit} connections. Idle connections are closed, and new ones only serve health probes`,
       remedy: `find the client that leaks connections, or raise ${isFileLimit ? 'the limit (ulimit -n, LimitNOFILE)' : 'the memory of this member'}`,
       details: { address: remoteHostOf(socket) },
     });
@@ -242,8 +243,8 @@ export class Clients {
   }
 
   /**
-   * Together, stalled clients may hold a quarter of the memory for requests and responses. Those that hold the most are
-   * disconnected first.
+   * Disconnects stalled clients while they hold more than a quarter of the memory for requests and responses in total.
+   * The clients that hold the most are disconnected first.
    */
   #closeStalled(nowMs: number): void {
     const { thresholds, problems } = this.#options;
@@ -259,7 +260,8 @@ export class Clients {
         what: 'a stalled client was disconnected',
         cause:
           'the client does not read its responses or finish its requests, and other clients need the memory that it holds',
-        remedy: 'check whether the client is paused or overloaded, and its network',
+        remedy:
+          'check whether the client is paused or overloaded, and check its network connection',
         details: { address: remoteHostOf(client.socket), bytes: client.blockedBytes },
       });
       this.#close(client);

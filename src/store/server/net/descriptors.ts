@@ -1,4 +1,4 @@
-/** How many file descriptors are left for clients, so that a member can always open its own files. */
+/** Limits the file descriptors that clients may use, so that a member can always open its own files. */
 
 import { isWindows } from '../../../common/is-windows.ts';
 
@@ -27,8 +27,8 @@ export const maxPeerConnections = (limit: number): number =>
   Math.min(2048, Math.max(80, Math.floor(limit / 16)));
 
 /**
- * The size of each of the four groups of connections reserved for health checks: new and active, for clients and
- * metrics.
+ * The size of one group of connections reserved for health checks. There are four groups: the client listeners and the
+ * metrics listeners each have one for new connections and one for active connections.
  */
 export const reservePartSize = (limit: number): number =>
   Math.min(32, Math.max(8, Math.floor(limit / 32)));

@@ -10,7 +10,7 @@ import { ConnectionError, type ConnectionErrorCode } from '../../../transport/in
 
 export interface ConnectionFailure {
   readonly reason: string;
-  /** The error behind the reason, if it has happened in this process. */
+  /** The underlying error, if the failure occurred in this process. */
   readonly cause?: Error | undefined;
 }
 

@@ -73,7 +73,10 @@ export function send(
 
 export function http1Exchange(request: IncomingMessage, response: ServerResponse): HttpExchange {
   const { socket } = request;
-  /** The remaining bytes of the announced chunk. They bypass `response`, which can only write whole chunks. */
+  /**
+   * The unwritten bytes of the HTTP chunk whose length was already sent. They are written directly to the socket,
+   * because `response` can only write whole chunks.
+   */
   let remainingBytes = 0;
   const exchange: HttpExchange = {
     verb: request.method ?? 'GET',

@@ -44,7 +44,7 @@ export interface ListenerOptions
   readonly hasPlain?: boolean;
   /** Receives reports of failed TLS handshakes. */
   readonly problems?: Problems;
-  /** Whether a client's certificate names its user. */
+  /** Whether a client's user name is taken from its certificate. */
   readonly hasCertificateUsers?: boolean;
   readonly onRequest: (
     exchange: HttpExchange,
@@ -74,8 +74,8 @@ const firstRequestTimeoutMs = 30_000;
 const tlsHandshake = 0x16;
 
 /**
- * The error that ends open streams at shutdown. It avoids etcd's own messages, because etcd's Go client fails over
- * after UNAVAILABLE only for unknown ones. With a known message, `KeepAliveOnce` fails.
+ * The error that ends open streams at shutdown. Its message is not one of etcd's, because etcd's Go client fails over
+ * after UNAVAILABLE only if it does not recognize the message. With a recognized message, `KeepAliveOnce` fails.
  */
 const stopped = new GrpcError(codes.unavailable, 'this member no longer serves clients');
 

@@ -1,15 +1,15 @@
 /**
  * A few connections reserved beyond the limit, for health probes, metrics and the doctor.
  *
- * Only its first call reveals whether a connection is a probe, so the reserve accepts every connection, and evicts an
- * older one when full. It has two parts, for new and for active connections, so that silent ones never evict active
- * ones.
+ * Whether a connection is a health probe is unknown until its first call, so the reserve accepts every connection, and
+ * evicts an older one when it is full. New and active connections have separate limits, so that connections that send
+ * nothing never evict active ones.
  */
 
 import type { Clock } from '../../../replica/index.ts';
 import type { Client } from './client.ts';
 
-/** While gRPC clients are being rejected, only `clientsPerTurn` get the server preface in each interval. */
+/** While gRPC clients are being rejected, only `clientsPerTurn` clients get the HTTP/2 server preface per `turnMs`. */
 const turnMs = 100;
 const clientsPerTurn = 4;
 
@@ -96,8 +96,8 @@ export class Reserve {
   }
 
   /**
-   * If the set is full, evicts a connection. Prefers hosts with many connections, and old connections that sent
-   * nothing.
+   * If `part` is full, evicts one of its connections. Connections from hosts that have many are evicted first,
+   * especially old ones that have sent nothing.
    */
   #evictIfFull(part: ReadonlySet<Client>): void {
     const { partSize, close } = this.#options;

@@ -27,9 +27,9 @@ export class SecureServer extends Server {
 
   #verifyClients(problems: Problems | undefined, onAccepted: (socket: TLSSocket) => void): void {
     const verdictOf = createClientVerifier(this, () => this.#tls);
-    // `rejectUnauthorized` both sends an alert to a client without a certificate, and enforces OpenSSL's verification.
-    // Only this private field separates the two. The verifier enforces OpenSSL's verdict instead, because it knows the
-    // exceptions and reports the cause.
+    // `rejectUnauthorized` has two effects: it sends an alert to a client without a certificate, and it enforces
+    // OpenSSL's verification. Only this private field can turn off the second effect alone. The verifier enforces
+    // OpenSSL's result instead, because it can allow the known exceptions and report the cause.
     this.on('keylog', (_line, socket) => Object.assign(socket, { _rejectUnauthorized: false }));
     this.on('secureConnection', async (socket) => {
       socket.on('error', () => {});

@@ -43,7 +43,7 @@ function problemOf(error: Error, file: string): Problem {
   return {
     what: 'the audit log cannot be written',
     cause: messageOf(error),
-    remedy: `${remedy}. The member keeps serving, and buffers ${maxBufferedBytes >> 20} MiB of lines until then`,
+    remedy: `${remedy}. The member keeps serving, and buffers up to ${maxBufferedBytes >> 20} MiB of lines until the file can be written`,
     details: { file },
   };
 }

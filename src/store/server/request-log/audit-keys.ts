@@ -1,6 +1,6 @@
 /**
- * The keys that a request changes. The message types here have the field numbers of api/kv.ts, and lack all values.
- * So no value can reach the audit log, and none is copied.
+ * Extracts the keys that a request changes. The message types here use the field numbers of api/kv.ts, but omit the
+ * value fields. Values are therefore never copied, and cannot reach the audit log.
  */
 
 import { bool, bytes, int, long, message, repeated } from '../../../rpc/protobuf/fields.ts';

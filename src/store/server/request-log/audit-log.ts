@@ -48,7 +48,7 @@ interface Origin {
 
 interface OpenRequest extends Origin {
   readonly subject: Subject;
-  /** The number of this request's commands that have been logged or may still be. */
+  /** The number of this request's commands that have an audit line, or may still get one. */
   commands: number;
 }
 
@@ -62,7 +62,8 @@ interface AuditOutcome {
 type Revocation = Map<number, KeyList>;
 
 /**
- * The maximum bytes of keys per line. Unauthenticated clients can cause rejected requests, so those lines are short.
+ * The maximum total size of the keys in one audit line, by outcome. The limit for refused requests is low, because
+ * unauthenticated clients can cause such lines.
  */
 const maxKeyBytes = { done: 1024 * 1024, unknown: 1024 * 1024, refused: 1024 } as const;
 
@@ -73,8 +74,8 @@ const maxRefusals = 100;
 const pollMs = 1000;
 
 /**
- * How many of its own leader terms a member remembers, because an expiry may be applied several terms after it was
- * proposed.
+ * How many of the terms in which it was leader a member remembers. It needs several, because a lease expiry may be
+ * applied several terms after it was proposed.
  */
 const maxOwnTerms = 16;
 
@@ -129,7 +130,8 @@ export class AuditLog {
       this.#requests.set(call, request);
       return (error) => {
         if (request.commands > 0) return;
-        // Skip a cancelled call here. If its command is still proposed afterwards, the command's outcome is logged.
+        // Write no audit line for a cancelled call here. If its command is proposed later anyway, the command gets a
+        // line.
         if (hasCommand && (error === null || error === cancellation)) return;
         const isUnknown =
           !hasCommand &&
@@ -235,7 +237,7 @@ export class AuditLog {
       what: 'the audit log is dropping lines',
       cause: 'the audit log file cannot be written, or is written more slowly than lines arrive',
       remedy:
-        'put the audit log on a fast disk with free space. Lines with LinesLost mark the gaps',
+        'put the audit log on a fast disk with free space. A LinesLost line in the audit log marks each gap',
     });
   }
 

@@ -18,7 +18,7 @@ export interface SlowRequestsOptions {
   readonly clock: Pick<Clock, 'now'>;
   /** The duration above which a request is logged as slow, in milliseconds. */
   readonly slowMs: number;
-  /** The round trip that a request needs at this member, in milliseconds. */
+  /** The round-trip time to the other members that a request at this member must wait for, in milliseconds. */
   readonly roundTripMs: () => number;
 }
 

@@ -97,8 +97,8 @@ function addTo(clusters: Map<string, Cluster>, tag: string, backup: Candidate): 
 }
 
 /**
- * Assigns a manual backup to the cluster with which it shares a member, ordered by revision. The modification time only
- * breaks ties, because copying a file changes it.
+ * Adds a manual backup to the cluster with which it shares a member, keeping that cluster's backups ordered by
+ * revision. The modification time only breaks ties, because it changes when a file is copied.
  */
 function assignToCluster(clusters: Map<string, Cluster>, other: ManualBackup): void {
   const { revision, timeMs, members } = other;

@@ -180,7 +180,7 @@ function certificateFindings(
   plan: Plan | null,
   flags: MemberFlags,
 ): Finding[] {
-  // The others check this member's certificate against the address that they dial.
+  // The other members check this member's certificate against the address that they dial.
   const advertisePeerUrls = plan?.initialCluster.get(flags.name) ?? flags.advertisePeerUrls;
   const problems = [
     ...check({ ...flags, advertisePeerUrls }),

@@ -28,8 +28,8 @@ import type { Log } from '../log/logger.ts';
 import { writeInitialState } from './restore.ts';
 
 /**
- * The staging directory's name in each phase. The `.snapshot` suffix keeps all versions from treating the data
- * directory as empty while its files are replaced.
+ * The staging directory's name in each phase. Because of the `.snapshot` suffix, no release of the store mistakes the
+ * data directory for an empty one while its files are being replaced.
  */
 const stagingNames = {
   writing: 'new-cluster.tmp',

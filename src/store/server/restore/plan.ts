@@ -89,9 +89,7 @@ export function planFromFlags({ bumpRevision = null }: RestoreOptions, flags: Me
   if (flags.forcesNewCluster) return { initialCluster: singleMemberCluster(flags), bumpRevision };
   if (flags.discovery === null) return { initialCluster: flags.initialCluster, bumpRevision };
   // Reject discovery flags: without the full member list, each member would be restored as a separate cluster.
-  throw new DataError(
-    'a restore cannot use discovery for its members: list them in --initial-cluster',
-  );
+  throw new DataError('a restore cannot use discovery: list the members in --initial-cluster');
 }
 
 /** @throws DataError */

@@ -97,8 +97,9 @@ function withSpaceCheck(directory: string, onProgress: OnProgress): OnProgress {
 }
 
 /**
- * Converts one etcd voter's directory. The new cluster's name is derived from the end of the log, so only a majority
- * with identical logs can bootstrap it. Such a log contains every acknowledged write.
+ * Converts the data directory of one etcd voter. The new cluster's name is derived from the end of etcd's log, so the
+ * cluster can only be bootstrapped by a majority with identical logs. A log that a majority shares contains every
+ * acknowledged write.
  */
 function migrateEtcd(options: RestoreOptions, flags: MemberFlags): Promise<RestoreReport> {
   const { source, onProgress } = options;

@@ -1,6 +1,6 @@
 /**
- * Scripts restore a backup with `etcdutl snapshot restore`, and then start etcd. In such a directory, no member has
- * acknowledged anything yet, so the store migrates it automatically.
+ * Supports scripts that restore a backup with `etcdutl snapshot restore`, and then start etcd. No member has
+ * acknowledged a write since such a directory was created, so the store migrates it automatically.
  */
 
 import type { MemberFlags } from '../config/flags.ts';
@@ -16,7 +16,7 @@ export async function migrateEtcdutlRestore(flags: MemberFlags, log: Log): Promi
   const segments = etcdSegments(source, walDir);
   if (hasMember(dataDir) || segments.length !== 1) return;
   const onProgress = (): void => {};
-  // Ignore errors here: `checkEtcdData` rejects any other etcd directory with instructions.
+  // Ignore read errors. If the directory is not migrated here, `checkEtcdData` rejects it, and explains what to do.
   const found = await EtcdLog.read(segments, onProgress).catch(() => null);
   if (found?.isUnused !== true) return;
   log('info', 'taking over a directory that etcdutl has restored', { directory: source });

@@ -40,7 +40,7 @@ export class DiskSpace implements VolumeOwner {
   #snapshotRequest = { index: -1, firstMs: 0, lastMs: 0 };
   /** The revision of the last compaction whose garbage was removed from the tables. */
   #reclaimedRevision = -1;
-  /** The size of the files that the next flush and the next snapshot write again. */
+  /** The size of the files that the next flush and the next snapshot will rewrite. */
   #rewrittenBytes = 0;
   #releaseCollector: (() => void) | null = null;
   #lastSent = { text: 'null', atMs: 0 };
@@ -98,7 +98,8 @@ export class DiskSpace implements VolumeOwner {
     if (report === undefined) return;
     reports.note(from, report);
     onReport();
-    // After a deletion, a snapshot may fit on a follower that lacks space for the log entries leading up to it.
+    // Send a snapshot to a follower that has no space for the log entries it is missing, if the snapshot fits. After a
+    // deletion, the snapshot may be smaller than those entries.
     if (state.diskBytes + state.replacedBytes >= (report?.tableBytes ?? 0)) return;
     member.thresholds.onMode?.('a full follower gets a snapshot');
     member.replica.preferSnapshot(asNodeId(from));
@@ -174,7 +175,7 @@ export class DiskSpace implements VolumeOwner {
     const logMeasurements = {
       ...volume.measurements,
       dataBytes: bytes,
-      // The current segment and the next one always stay.
+      // A snapshot never frees the current WAL segment or the next one.
       releasableBytes: segments > 2 ? (bytes * (segments - 2)) / segments : 0,
       wasShort: volume.decision.pressure === 'short' && this.#options.reports.isShort,
     };
@@ -228,8 +229,8 @@ export class DiskSpace implements VolumeOwner {
     if (nowMs - this.#snapshotRequest.lastMs < reportIntervalMs) return;
     this.#snapshotRequest.lastMs = nowMs;
     onMode?.('little space causes a snapshot');
-    // A snapshot needs a new log entry. Add one only if there is none, because writing it could trigger yet another
-    // snapshot.
+    // A new snapshot requires a log entry after the previous snapshot. Append an empty entry only if there is no such
+    // entry yet, because the extra write could trigger yet another snapshot.
     if (lastIndex === index && this.intake.shortfall === null) member.renewSnapshot(true);
     else member.replica.snapshotSoon(true);
   }
@@ -294,11 +295,11 @@ export class DiskSpace implements VolumeOwner {
       const available = this.volumes.map((volume) => volume.availableBytesFor(work));
       return Math.floor(Math.min(isBehind ? -1 : Number.MAX_SAFE_INTEGER, ...available));
     };
-    // Omit the report only if even the worst range deletion fits: it may copy the whole state, with each key several
-    // times.
+    // Omit the free space report only if there is space for the largest possible range deletion. Such a deletion may
+    // copy the whole state, and write each key several times.
     if (this.#hasNoPressure && minAvailable('puts') > Math.min(copyBytes, 3 * bytes)) return null;
-    // Tombstones at the compacted revision can only be dropped by compacting a later revision, so allow a put to create
-    // one.
+    // Tombstones at the compacted revision can only be dropped by compacting a later revision. Allow one put, so that a
+    // later revision exists.
     const needsPut = (isDeletionPostponed || databaseBytes === 0) && revision === compactRevision;
     const allowsOnePut = needsPut && !isBehind && intake.availableBytesFor('entries') > 0;
     return {

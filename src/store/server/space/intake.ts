@@ -28,8 +28,8 @@ export interface IntakeOptions {
 export const manifestCopies = 3;
 
 /**
- * The disk space that a command needs. Short commands that change no key count as zero, because they include those that
- * free space: compactions, and the empty entry that allows a new snapshot.
+ * The disk space that a command needs. Short commands that change no key count as zero, so that the commands that free
+ * space are always accepted: compactions, and the empty entry that allows a new snapshot.
  */
 function costOf(sent: SessionCommand<Uint8Array>): number {
   if (sent.kind !== 'command') return 0;
@@ -81,8 +81,8 @@ export class Intake {
   }
 
   /**
-   * The space needed for the rest of a snapshot. It starts with its table list, which stays in memory until all tables
-   * have arrived.
+   * The disk space needed for the rest of a snapshot. A snapshot starts with the list of its tables, which stays in
+   * memory until all tables have arrived.
    */
   #remainingSnapshotBytes({ snapshot: { index }, offset, data }: SnapshotChunk): number {
     const { state } = this.#options;

@@ -21,7 +21,7 @@ export interface Measurements {
   readonly largestTableBytes: number;
   /** The bytes that the expiry of all leases would write. An expiry cannot be refused. */
   readonly leasedBytes: number;
-  /** The mean size of a table's line in the manifest, which has its first and last key. */
+  /** The mean size of a table's line in the manifest. Each line contains the table's first and last key. */
   readonly boundsBytes: number;
   /** The size of the old WAL segments and replaced SSTables that a new snapshot would allow to be deleted. */
   readonly releasableBytes: number;
@@ -105,7 +105,7 @@ export const emptyMeasurements: Measurements = {
 // The constants below are heuristics. Safety does not depend on them, because a write that finds no space waits.
 // A member's "share" of the file system is its own files plus its "writable" space: the free space and the reserve.
 
-/** New files shrink on a small or nearly full disk, so that space is allocated and freed in small steps. */
+/** On a small or nearly full disk, new files are made smaller, so that space is allocated and freed in small steps. */
 const fileSize = {
   /** At least this many files fit in the member's share of the disk (its own files plus free and reserved space). */
   shareDivisor: 64,
@@ -153,7 +153,7 @@ const putMarginFraction = { stop: 0.5, resume: 0.55 } as const;
 /** Freeing space becomes urgent when the space left for puts falls below this fraction of the safety margin. */
 const urgentMarginFraction = 0.5;
 
-/** Between two SSTable rewrites, garbage collection may fill 1/4 of the spare disk space with tombstones. */
+/** Garbage collection may fill 1/4 of the spare disk space with tombstones before it waits for an SSTable rewrite. */
 const collectorTurnDivisor = 4;
 
 /** `Decision.cushionBytes` is the size of four minimum-size files, plus 1/16 of the margin. */
@@ -165,7 +165,7 @@ const cushion = { files: 4, marginDivisor: 16 } as const;
 const snapshotTrigger = {
   /** When space is needed urgently, take a snapshot if it frees 1/4 of the size of a new file. */
   urgentFileDivisor: 4,
-  /** Under low disk pressure, take a snapshot if it frees 1/16 of the space that the member uses or could use. */
+  /** Under mild disk pressure, take a snapshot if it frees 1/16 of the space that the member uses or could use. */
   relaxedShareDivisor: 16,
 } as const;
 
@@ -249,8 +249,9 @@ const leaderTransfer = {
 } as const;
 
 /**
- * The space for puts that a quorum must have before the leader transfers leadership. It is well above the leader's own,
- * so that leadership does not flap between similar disks. Undefined while a large request still fits on the leader.
+ * How much space for puts a quorum must have before the leader transfers leadership. This is well above the leader's
+ * own space, so that leadership does not flap between members with similar disks. Undefined while the leader still has
+ * space for a large request.
  */
 export function successorBytes(
   leader: Readonly<{ putBytes: number; reserveBytes: number; isFreeing: boolean }>,
@@ -275,8 +276,8 @@ const reserveTuning = {
   /** A ballast file is also at most half of `Decision.fileBytes`. */
   pieceFileDivisor: 2,
   /**
-   * A new ballast file must leave this multiple of `cushionBytes` free, because below `cushionBytes` it is deleted
-   * again.
+   * A ballast file is added only if this many times `cushionBytes` stays free afterwards, because ballast files are
+   * deleted when the free space falls below `cushionBytes`.
    */
   freeCushions: 2,
 } as const;
@@ -302,8 +303,8 @@ function nextReserveStep(
   const ballastBytes = Math.min(targetBytes / ballastTargetDivisor, fileBytes / ballastFileDivisor);
   const bytes = Math.floor(Math.max(leastFileBytes, ballastBytes));
   const isDue = reserveBytes < targetBytes && freeBytes >= bytes + freeCushions * cushionBytes;
-  // Probe with a ballast file whether an unreported disk quota was raised, because only a write can show that. The
-  // probe competes with real writes, so a busy member probes only once it is rejecting puts.
+  // Write a ballast file to test whether a hidden disk quota has been raised, because only a write can show that. The
+  // test competes with real writes for space, so a busy member runs it only once it is rejecting puts.
   const floorBytes = isIdle ? floors.merges : floors.puts;
   const isProbe = allowedBytes < 0 || (hasLimit && measured.availableBytes < floorBytes);
   return isDue || isProbe ? bytes : 'keep';

@@ -41,7 +41,10 @@ type Call = { readonly isOver: boolean };
 /** The admission decisions for a write, ordered from worst to best. */
 export const verdicts = { refuse: 0, wait: 1, pass: 2 } as const;
 
-/** A free space report is resent after `reportIntervalMs`, and expires after `reportTtlMs`. All versions use the same values. */
+/**
+ * A free space report is resent after `reportIntervalMs`, and expires after `reportTtlMs`. All versions use the same
+ * values.
+ */
 export const reportIntervalMs = 1000;
 const reportTtlMs = 5 * reportIntervalMs;
 
@@ -94,14 +97,17 @@ export class SpaceReports {
     return this.known.get(this.#options.member.replica.leader ?? '');
   }
 
-  /** The highest value that a quorum of voters reaches. A member without disk pressure counts as infinite. */
+  /**
+   * The highest value that `valueIn` yields or exceeds for a quorum of the voters. For a member without disk pressure,
+   * the value is infinite.
+   */
   ofQuorum(valueIn: (report: ReceivedReport) => number): number {
     const { member, guard } = this.#options;
     const { membership } = this.#status;
     const voterReports = membership.voters.flatMap((voter) => this.known.get(voter) ?? []);
     return quorumValue(membership, (voter) => {
       const sinceMs = voter === member.node ? Number.POSITIVE_INFINITY : guard.connectedMs(voter);
-      // A disconnected voter stores nothing, so the others must all have space.
+      // A disconnected voter cannot store the write, so count it as having as little space as the fullest voter.
       if (sinceMs === null) return Math.min(...voterReports.map(valueIn));
       const report = this.known.get(voter);
       if (report !== undefined) return valueIn(report);

@@ -66,7 +66,7 @@ export class Volume implements StateSpace {
   readonly #host: Host;
   readonly #thresholds: Thresholds;
   #claimedBytes = 0;
-  /** The total file growth of all started writes, and the part that is still in progress. */
+  /** The bytes by which all writes started so far extend their files, and how many of these are still being written. */
   #grownBytes = 0;
   #writingBytes = 0;
   /** Resolves when all released ballast files have been deleted. */
@@ -155,7 +155,7 @@ export class Volume implements StateSpace {
     // Usage is well above the inferred disk quota, so that quota was raised or never existed.
     if (allowedBytes < -this.decision.marginBytes) this.#host.diskLimits.delete(this.path);
     const freeBytes = Math.max(0, Math.min(reportedBytes, allowedBytes));
-    // The measurement may be from before a ballast file was deleted.
+    // If a ballast file was deleted meanwhile, the measurement may be stale, so do not let it lower the free space.
     this.freeBytes = removal === this.#removal ? freeBytes : Math.max(freeBytes, this.freeBytes);
   }
 
@@ -177,8 +177,8 @@ export class Volume implements StateSpace {
       this.#claimedBytes -= released;
     };
     const use = (used: number): void => {
-      // Fail the merge if another program has used up its space. The storage engine deletes the partial output, and
-      // waits.
+      // Fail the merge if another program has taken the disk space that the merge needs. The storage engine then
+      // deletes the partial output, and waits for free space.
       if (this.availableBytes < 0) this.#fail('a merge loses its space');
       release(Math.min(used, remainingBytes));
     };
@@ -266,9 +266,10 @@ export class Volume implements StateSpace {
   }
 
   /**
-   * Fails a snapshot if its cached session results would not fit on disk twice, in this snapshot and the next. Result
-   * sizes cannot be predicted from requests. `Member` soon acknowledges large results, which drops them, and the Raft
-   * core then retries the snapshot.
+   * Fails a snapshot if the command results cached in its client sessions would not fit on disk twice: once in this
+   * snapshot, and once in the next. The check is needed because the size of a result cannot be predicted from its
+   * request. `Member` soon acknowledges large results, which removes them from the sessions, and the Raft core then
+   * retries the snapshot.
    */
   *checkSnapshotFits(parts: Iterable<Uint8Array>): Iterable<Uint8Array> {
     let maxBytes = Math.max(this.fileBytes, (this.freeBytes + this.reserve.bytes) / 2);

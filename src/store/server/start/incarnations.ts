@@ -35,8 +35,8 @@ export interface IncarnationsOptions
     Pick<LifeCycleOptions, 'onRepairRequest'> {
   readonly log: Log;
   /**
-   * Whether an embedding program awaits the first start, which then fails on a full disk instead of waiting. Default:
-   * false.
+   * Whether an embedding program is waiting for the member's first start. If so, that start fails on a full disk
+   * instead of waiting for space. Default: false.
    */
   readonly isAwaited?: boolean;
   /** Starts the member once. `callers` are peer addresses to query in addition to those in the flags. */
@@ -69,7 +69,7 @@ export async function startIncarnations(options: IncarnationsOptions): Promise<I
   let { isAwaited } = options;
   let onFirstStart = (): void => {};
 
-  // Starts on a full disk can fail for days. Log each of their messages only once.
+  // On a full disk, the start may be retried for days. Log each message from those attempts only once.
   const logged = new Set<string>();
   const start = async (addresses: readonly string[]): Promise<Incarnation> => {
     const muted = new Set(problems.open.some(({ key }) => key === 'no-space') ? logged : []);
@@ -108,7 +108,7 @@ export async function startIncarnations(options: IncarnationsOptions): Promise<I
     repairRequester: () => createRepairRequester(options, urls),
     quarantine: (approval) => quarantine(options, approval),
     onDamaged(state) {
-      // `onRepairRequest` ends the embedding program's wait for the start.
+      // The embedding program stops waiting for the start when `onRepairRequest` is called.
       isAwaited = false;
       problems.set('damage', damagedProblem(state, flags));
       const waiting = awaitingApprovalProblem(state);

@@ -33,7 +33,9 @@ export class Lifetime {
   /** Like `tasks`, but its timers end with the member. */
   readonly timers: Clock;
   readonly problems: Problems;
-  /** Set if the member is shutting down in order to search for its cluster again, with extra addresses to query. */
+  /**
+   * Set if the member is shutting down in order to repeat cluster discovery. `callers` are extra addresses to query.
+   */
   wrongCluster: {
     readonly callers: readonly string[];
     readonly next: Bootstrap | undefined;

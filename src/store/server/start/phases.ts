@@ -315,7 +315,7 @@ export function buildServices(
   return { member, services, maxMessageBytes, stop: (waitMs) => stopGracefully(parts, waitMs) };
 }
 
-/** Starts the background work that must wait until the lower layers can reach the services. */
+/** Starts the background work that cannot begin until the state machine and the replica have access to the services. */
 export function startServices(
   { flags }: Setup,
   { problems }: Lifetime,
@@ -332,7 +332,10 @@ export function startServices(
   peers.start(member);
 }
 
-/** Starts the scrubber. It checks the log first, so that it never rewrites files into a directory that was wiped. */
+/**
+ * Starts the scrubber. The scrubber checks the Raft log before the other files, so that it never recreates files in a
+ * directory that was wiped.
+ */
 export function watchFiles(
   smallFiles: SmallFiles,
   { storage, network: { peers }, serving }: Pick<Parts, 'storage' | 'network' | 'serving'>,

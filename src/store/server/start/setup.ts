@@ -66,7 +66,7 @@ export interface Setup extends Pick<KeyMaterial, 'peerTls' | 'signedTokens'> {
   /** How many files this process may open. */
   readonly maxFiles: number;
   readonly auditFile: OpenFile | null;
-  /** Called when the member serves clients, and a rolling restart may stop the next member. */
+  /** Called once the member is serving clients and it is safe for a rolling restart to stop the next member. */
   readonly onReady: () => void;
   /** Wraps the peer network, so that tests can create partitions. */
   readonly wrapNetwork?: (network: Network) => Network;

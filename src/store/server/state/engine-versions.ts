@@ -1,4 +1,4 @@
-/** The versions of keys in a storage engine, with an index of the keys that have a lease. */
+/** Stores key versions in a storage engine, along with an index of the keys that have a lease. */
 
 import type { MachineEngine, View as StoredView } from '../../../lsm/index.ts';
 import { type EventLoop, realLoop } from '../../../replica/event-loop.ts';

@@ -10,7 +10,7 @@ const retryMs = 10_000;
 
 interface GarbageCollectionOptions {
   readonly machine: Pick<StoreMachine, 'keyspace'>;
-  /** Runs the retries. The error of a failed pass is thrown from a timer of this clock. */
+  /** Schedules the retries of failed garbage collection passes. The retry timer also throws the failed pass's error. */
   readonly clock: Pick<Clock, 'every'>;
   readonly loop: EventLoop;
   /** Called before each step. Returns a promise while the disk is full or lags behind. */
@@ -29,8 +29,7 @@ export class GarbageCollection {
   constructor(options: GarbageCollectionOptions) {
     this.#options = options;
     options.clock.every(retryMs, () => {
-      // Writes into a range whose deletion was deferred can make that deletion due without a compaction, so poll for
-      // it.
+      // Poll for deferred deletions that are due. Writes into the deleted range can make one due without a compaction.
       if (options.machine.keyspace.deferred.isDue) this.start();
       const failure = this.#failure;
       if (failure === null) return;
@@ -71,8 +70,8 @@ export class GarbageCollection {
   }
 
   /**
-   * Saves an error for the next timer to report. That hides errors caused by shutdown, which closes the tables
-   * mid-pass.
+   * Saves an error, which the retry timer reports later. Timers stop at shutdown, so the errors caused by closing the
+   * tables in the middle of a pass are never reported.
    */
   readonly #recordFailure = (error: unknown): void => {
     this.#failure = { error };

@@ -53,7 +53,8 @@ export class KeyCounts {
   }
 
   /**
-   * Updates the key count. Call it after the key was added or deleted, or a scan that starts now would miss the change.
+   * Updates the key count. Call it only after the key was added or deleted, because this call may start a scan, which
+   * would otherwise miss the change.
    */
   record(key: string, change: number): void {
     if (this.#state === 'new') return;

@@ -35,7 +35,8 @@ function createCompression(): (input: string | Uint8Array) => Uint8Array {
   const plainWords = new DataView(plain.buffer);
   const packedWords = new DataView(packed.buffer);
   /**
-   * The match table maps a hash of six bytes to their last position. Shorter matches cost as much time and save little.
+   * The match table maps a hash of six bytes to the last position of those bytes. Shorter matches are not searched for,
+   * because they take as much time to process and save little space.
    */
   const hashBits = 11;
   const positions = new Uint16Array(1 << hashBits);
@@ -145,7 +146,7 @@ function createDecompression(): (block: Uint8Array) => string {
         while (packed[at++] === 255);
       }
       if (distance === 0 || distance > written || written + length > maxInputBytes) break;
-      // A match may overlap its own result. That repeats the bytes.
+      // A match may overlap the bytes that it produces, in which case it repeats a pattern.
       if (distance >= 4) copy(plainWords, written - distance, written, length);
       else
         for (let to = written; to < written + length; to++)

@@ -1,7 +1,7 @@
 /**
- * The state of a member in the storage engine. Its snapshots are Raft's snapshots: the engine's tables, and a small
- * remainder (revisions, leases, users, members) that the machine writes. So the state found at startup always
- * corresponds to one log entry, and is never ahead of the log.
+ * A member's state, kept in the storage engine. Each snapshot of this state is also a Raft snapshot. It consists of the
+ * engine's tables, and a small part (revisions, leases, users, members) that the state machine writes. The state found
+ * at startup therefore always corresponds to one log entry, and is never ahead of the log.
  */
 
 import {
@@ -73,7 +73,7 @@ export class MemberState implements KeyStorage, MachineFiles {
   #receiving: Receiving | null = null;
   #isOpening = false;
   #isClosed = false;
-  /** Null until `open` has ended. */
+  /** Null until `open` has opened the storage engine for the first time. */
   #engine: Engine | null = null;
   /** Whether commands wait for the engine. */
   #areCommandsWaiting = false;
@@ -242,9 +242,9 @@ export class MemberState implements KeyStorage, MachineFiles {
   }
 
   /**
-   * Purges garbage-collected versions from the tables. This rewrites all remaining data, so it runs only once the
-   * garbage is as large as that data, and at least one memtable. If disk space is limited, a quarter of the data's size
-   * is enough.
+   * Purges garbage-collected versions from the tables. A purge rewrites all live data, so it runs only when the garbage
+   * is at least as large as both the live data and one memtable. If disk space is limited, garbage of a quarter of the
+   * live data's size is enough.
    *
    * @returns whether the versions were removed. The next snapshot then frees their space
    */

@@ -13,7 +13,8 @@ import { hasMember } from '../directory/files.ts';
 import type { Log } from '../log/logger.ts';
 
 /**
- * Refuses to start empty where etcd has data, because clients would conclude that all keys were deleted.
+ * Refuses to start with an empty keyspace in place of an etcd member that has data, because clients would conclude that
+ * all keys were deleted.
  *
  * @throws Error when etcd has data at these flags, and this member has none
  */
@@ -53,7 +54,8 @@ function isOutvoted(flags: MemberFlags): boolean {
 }
 
 /**
- * Whether the data directory belongs to another member. The default directory is the same for all names, unlike etcd's.
+ * Whether the data directory belongs to another member. That can happen because, unlike in etcd, the default data
+ * directory does not depend on the member's name.
  */
 function belongsToOtherMember(flags: MemberFlags): boolean {
   const stored = flags.dataDir === flags.etcdDataDir ? null : readBootstrap(flags);

@@ -73,7 +73,7 @@ export class EtcdLog {
   snapshots: readonly Position[] = [];
   /** The last entry, or the snapshot if that is newer. */
   last: Position = this.snapshot;
-  /** The commit index in the log. etcd may have committed more. */
+  /** The commit index recorded in the log. etcd's actual commit index may have been higher. */
   commit = 0;
   /** Whether unreadable bytes follow the last record. */
   isTorn = false;
@@ -142,7 +142,7 @@ export class EtcdLog {
       const newest = snapshots.at(-1) ?? this.snapshot;
       if (newest.index > this.snapshot.index && newest.index <= this.commit) {
         this.snapshot = newest;
-        // A snapshot from the leader replaces a log that does not have its last entry.
+        // If the log does not reach the snapshot's last entry, the snapshot came from the leader, and replaces the log.
         if (this.last.index < newest.index || this.last.term < newest.term) {
           this.#truncate(newest.index + 1, logOffset);
           this.#runs = [{ ...newest, first: newest.index }];
@@ -180,7 +180,7 @@ export class EtcdLog {
   *entriesAfter(index: number, step: string): Iterable<EtcdEntry> {
     let next = index + 1;
     if (next > this.last.index) return;
-    // The name of a segment ends with the index at which it was begun.
+    // A segment's file name ends with the log index at which the segment starts.
     const first = this.#segments.findLastIndex(
       (path) => Number.parseInt(path.slice(-20, -4), 16) <= next,
     );

@@ -7,8 +7,9 @@
  * | 3.6 | the same | the bucket `members` |
  * | 3.7 | the bucket `members`, and the log after the database | the same |
  *
- * The other records can be wrong. In the bucket, 3.5.1 to 3.5.19 miss promotions, addresses and names, and a restore of
- * 3.4 leaves the former members. After any restore, the key `confState` has the former voters.
+ * The sources that a version does not use can be wrong. etcd 3.5.1 to 3.5.19 fail to record promotions, addresses and
+ * names in the `members` bucket, and a restore with 3.4 leaves the old cluster's members there. After any restore, the
+ * key `confState` still lists the old cluster's voters.
  */
 
 import { realLoop } from '../../../replica/event-loop.ts';

@@ -114,8 +114,9 @@ export class EtcdRequests {
   }
 
   /**
-   * Checks, after the last entry, that requests dropped for a stale auth revision really were stale. If this replay
-   * accepted an auth change that etcd rejected, it would wrongly drop all later writes.
+   * Checks that etcd, too, rejected the requests that this replay dropped for having a stale auth revision. Call it
+   * after the last entry. If the replay had accepted an auth change that etcd rejected, the replay's auth revision
+   * would be too high, and all later writes would wrongly be dropped.
    *
    * @throws UncertainEntryError when no request header confirms that etcd reached the newer auth revision
    */
@@ -267,19 +268,19 @@ export class EtcdRequests {
       change = () => access.changePassword(user.name, hash);
     } else if (method === 'RoleGrantPermission') change = () => this.#grant(request);
     const reason = refusalOf(change);
-    // Reset token invalidation, because this replay checks no etcd tokens.
+    // Clear `loginsFrom`, which invalidates older auth tokens, because replaying etcd's log involves no tokens.
     this.#access = new AccessControl({ ...this.#access.save(), loginsFrom: 0 });
     return reason;
   }
 
   /**
-   * Grants a permission as etcd does: it compares only the first permission with the same start key, and so may add a
-   * duplicate range.
+   * Grants a permission as etcd does. etcd compares the new permission only with the first existing one that has the
+   * same start key, and so may add a duplicate range.
    */
   #grant(request: Buffer): void {
     const { name, perm } = grantPermissionRequest.decode(request);
     const granted = perm && toPermission(perm);
-    // Unlike the store, etcd refuses a range from the empty key.
+    // Unlike this store, etcd refuses a permission whose range starts at the empty key.
     if (granted?.key === '') throw new RefusedRequest('invalidAuthManagement');
     const permissions = [...this.#access.role(name).permissions];
     this.#access.grantPermission(name, granted);
@@ -310,7 +311,10 @@ function refusalOf(action: () => void): Reason | null {
   }
 }
 
-/** Up to 3.6, etcd strips the reads from a transaction that no client is waiting for, so they cannot make it fail. */
+/**
+ * Removes a transaction's reads. Up to 3.6, etcd does the same when no client is waiting for the result, so a failing
+ * read cannot fail the transaction.
+ */
 function withoutReads(txn: TxnMessage): TxnMessage {
   const others = (operations: TxnMessage['success']) =>
     operations.filter(({ requestRange }) => requestRange === undefined);

@@ -1,6 +1,7 @@
 /**
- * Reads the files member/snap/*.snap. Each has Raft's configuration at an entry of the log, and the tree of the v2 API
- * as JSON. The tree has the members under /0, and the keys of v2 clients under /1. (etcd, server/etcdserver/api/snap)
+ * Reads the files member/snap/*.snap. Each contains the Raft configuration as of one log entry, and the v2 API's key
+ * tree as JSON. The tree stores the members under /0, and the keys of v2 clients under /1. (etcd,
+ * server/etcdserver/api/snap)
  */
 
 import { readFileSync } from 'node:fs';

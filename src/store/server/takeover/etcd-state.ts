@@ -23,9 +23,11 @@ import type { EtcdRecords } from './etcd-members.ts';
 import { EtcdRequests, UncertainEntryError } from './etcd-requests.ts';
 
 export interface EtcdState extends RestoredState {
-  /** The number of rejected log writes per etcd error message. */
+  /** The number of writes in etcd's log that were rejected, keyed by etcd's error message. */
   readonly refused: ReadonlyMap<string, number>;
-  /** Undefined if etcdutl created the log, because its position then does not identify the state. */
+  /**
+   * The end of etcd's log. Undefined if etcdutl created the log, because such logs are the same for different states.
+   */
   readonly etcdLog: EtcdLogEnd | undefined;
 }
 
@@ -68,7 +70,8 @@ export async function loadState(
 }
 
 /**
- * Runs the checks of `loadState` without building a keyspace, so each logged write is counted at its full size.
+ * Runs the checks of `loadState` without building a keyspace. The size estimate therefore counts each write in etcd's
+ * WAL at its full size.
  *
  * @param isRunning if true, uncertain entries are ignored, because etcd will apply them before the migration
  * @throws DataError

@@ -59,11 +59,13 @@ export class MemberList {
   readonly misreportedLearners: Set<string> = new Set();
   /** Whether a client has written keys through the v2 API. */
   hasV2Keys = false;
-  /** Learners that etcd may have refused because of --max-learners. Their addresses count as free. */
+  /**
+   * Learners that etcd may have refused because of --max-learners. Another member may be added with their addresses.
+   */
   readonly #extraLearners = new Set<string>();
   readonly #isLearnerAfter: (id: string, index: number) => boolean;
 
-  /** @param isLearnerAfter whether another record says that a member was still a learner after an entry */
+  /** @param isLearnerAfter whether etcd's other data shows that member `id` was still a learner after entry `index` */
   constructor(isLearnerAfter: (id: string, index: number) => boolean) {
     this.#isLearnerAfter = isLearnerAfter;
   }
@@ -92,7 +94,8 @@ export class MemberList {
   }
 
   /**
-   * Validates and applies a membership change, as the log also has rejected ones. (etcd, `ValidateConfigurationChange`)
+   * Validates and applies a membership change. Validation is needed because etcd's log also contains the changes that
+   * etcd rejected. (etcd, `ValidateConfigurationChange`)
    */
   #change({ index, data }: EtcdEntry): void {
     const { type, member, context } = change.decode(Buffer.from(data, 'latin1'));

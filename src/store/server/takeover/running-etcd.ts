@@ -22,7 +22,7 @@ export interface LockedFiles {
 const statOf = (path: string) => statSync(path, { bigint: true, throwIfNoEntry: false });
 const textOf = (path: string): string => (existsSync(path) ? readFileSync(path, 'latin1') : '');
 
-/** Returns a function that checks whether etcd runs, or has written since this call. */
+/** Returns a function that checks whether etcd is running, or has modified these files since `watchEtcd` was called. */
 export function watchEtcd(database: string, segment: string): () => boolean {
   const times = (): string => [database, segment].map((path) => statOf(path)?.mtimeNs).join();
   const before = times();

@@ -74,8 +74,8 @@ function findingsOf(use: CertificateUse, nowMs: number): Finding[] {
   if (side === 'peer' && files.own !== null) return [];
   const verdicts = purposes.map((purpose) => verify(chain, { caCertificates, purpose, nowMs }));
   const inUse = new Set(verdicts.flatMap(({ path }) => path));
-  // If no trusted CA is in this member's own chain, also check the dates of the CA that expires last, which signs for
-  // clients.
+  // If none of the trusted CAs is in this member's own chain, they are only used to verify the other side's
+  // certificates. In that case, also check the dates of the CA that expires last.
   const [latest] = caCertificates;
   if (files.ca && latest && !caCertificates.some((it) => inUse.has(it) || isSame(it, chain[0]))) {
     inUse.add(latest);
@@ -119,8 +119,8 @@ function dateProblems(use: CertificateUse, certificate: Certificate, nowMs: numb
     };
     return [{ file, rank: ranks.invalid, problem }];
   }
-  // Warn at least 14 days ahead, unless a renewal has been seen. That implies automation, which renews short-lived
-  // certificates when a third of their lifetime is left.
+  // Warn at least 14 days before expiry, unless this member has already seen a certificate renewal. A renewal suggests
+  // an automated tool, and such tools renew short-lived certificates when a third of their lifetime is left.
   const soonMs = Math.max(
     Math.min(30 * dayMs, (toMs - fromMs) / 4),
     use.isRenewed ? 0 : 14 * dayMs,
@@ -138,7 +138,10 @@ const refusal = (file: string, cause: string, remedy: string): Finding => ({
   problem: { what: 'a certificate will be refused', cause, remedy },
 });
 
-/** A probable rejection: other members may have different flags and CAs, although that is rare. */
+/**
+ * Reports that peers will probably reject a certificate. That is not certain, because other members may have different
+ * flags and CAs, although they rarely do.
+ */
 const likelyRejection = (file: string, cause: string, remedy: Text): Finding => ({
   file,
   rank: ranks.likelyRefused,

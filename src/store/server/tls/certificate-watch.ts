@@ -64,7 +64,7 @@ class PortCertificates {
   readonly #log: Log;
   readonly #volumes: readonly AuxiliaryVolume[];
   #problem: Problem | null = null;
-  /** The state of the files when they were last loaded. */
+  /** The files' metadata when they were last loaded, used to detect changes. */
   #loadedStats = '';
   #hasFailed = false;
   #isRenewed = false;

@@ -57,7 +57,8 @@ export function verifierOf(
       await list?.refresh();
       if (verified !== undefined) {
         if (list?.serials !== checkedSerials) fault = check(verified.presented);
-        // Node.js sets OpenSSL's verdict after this call has begun, so this must follow an `await`.
+        // This check must follow an `await`, because Node.js sets OpenSSL's verification result on the socket only
+        // after the enclosing function has been called.
         fault ??= opensslFailure(socket, verified);
       }
       const leaf = verified?.presented[0];

@@ -1,6 +1,7 @@
 /**
- * Keeps the history from before a compaction for the watches that are still reading it. A watch also falls behind when
- * only its member is slow, as after a large deletion of other keys. Such a watch must not be cancelled.
+ * Keeps compacted history available to the watches that are still reading it. A watch can fall behind even if its
+ * client is fast, because the member is slow, for example after a large deletion of other keys. A compaction must not
+ * cancel such a watch.
  */
 
 import type { Cancel, Clock } from '../../../replica/index.ts';

@@ -38,7 +38,9 @@ export interface Watch extends KeyRange {
   isWanted(event: KeyEvent): boolean;
   /** The data that this watch needs from the history. Default: the event. */
   wants?(isDeletion: boolean): EventDetail;
-  /** Equal for watches that get identical messages from a given revision on, so that they can catch up together. */
+  /**
+   * Watches with the same `groupKey` get identical messages from any given revision on, so they can catch up together.
+   */
   readonly groupKey?: string;
   /** Whether the client currently cannot accept events of this size (backpressure). */
   isFull(bytes: number): boolean;
@@ -69,8 +71,8 @@ export class WatchHub {
   readonly #live = new WatchIndex<Watch>();
   readonly #behind = new Set<Watch>();
   /**
-   * The size of the last batch that each watch had no room for. The batch is reread only when the watch has that much
-   * room.
+   * For each watch, the size of the last batch of events that its client could not accept. The batch is read again only
+   * when the client can accept that many bytes.
    */
   readonly #refusedBytes = new WeakMap<Watch, number>();
   readonly #thresholds: Thresholds;
@@ -303,10 +305,7 @@ export class WatchHub {
     return group;
   }
 
-  /**
-   * Sends these watches the next part of the history. Returns false when the disk cannot be read: it may
-   * succeed later.
-   */
+  /** Sends these watches the next part of the history. Returns false if a disk read fails. A retry may succeed. */
   async #sendHistory(
     watches: readonly Watch[],
     pause: () => Promise<void> | null,
@@ -369,8 +368,8 @@ export class WatchHub {
   }
 
   /**
-   * Bisects the groups to find the watches for which a revision is too large. These are cancelled as if it were
-   * compacted, because every client handles that by reading its keys again.
+   * Bisects the groups to find the watches whose events in one revision are too large. These watches are cancelled as
+   * if the revision had been compacted, because every client handles that error by rereading its keys.
    */
   async #bisect(
     groups: readonly (readonly Watch[])[],

@@ -86,7 +86,7 @@ class WatchStream implements MessageReceiver {
     }
   }
 
-  /** Keeps the watches running, because many clients close their side of the stream after one request. */
+  /** Does nothing: the watches keep running, because many clients close their side of the stream after one request. */
   onEnd(): void {}
 
   #close(): void {
@@ -102,7 +102,7 @@ class WatchStream implements MessageReceiver {
 
   #create(request: WatchCreateRequest): void {
     const { hub } = this.#options;
-    // A watch begins after all writes that its client knows to have happened.
+    // By default, a watch starts after the highest revision that this member's clients may have seen.
     const { revision } = this.#member;
     const reason = this.#rejectionOf(request);
     if (reason !== null) {

@@ -35,8 +35,8 @@ export function backlogReasons(
   return {
     cause: `the link was saturated for ${Math.ceil(fullMs / 1000)} of the last ${tooSlow.windowMs / 1000} s${rate}`,
     remedy:
-      'give the link more bandwidth, or write fewer bytes. If it should already be fast enough, look for lost packets ("ss -ti") ' +
-      'and high CPU load. If a member is catching up, wait. See docs/store/networks.md',
+      'give the link more bandwidth, or write fewer bytes. If it should already be fast enough, look for lost ' +
+      'packets ("ss -ti") and high CPU load. If a member is catching up, wait. See docs/store/networks.md',
   };
 }
 

@@ -159,7 +159,7 @@ export function historyFindings(cluster: ClusterView): Finding[] {
         : `The history has not been compacted for ${since}`,
       cause: `the store keeps every version of every key, ${countText(length, 'revision')} so far, and grows with each write`,
       remedy:
-        'start all members with --auto-compaction-retention 1h, or with a retention that covers the longest time that your watches may lag',
+        'start all members with --auto-compaction-retention 1h, or with a retention as long as your watches may lag',
     },
   ];
 }

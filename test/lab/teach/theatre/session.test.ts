@@ -149,7 +149,7 @@ test('a theatre session reports an invariant violation, and plays no further ste
     ].join('\n'),
   );
   session.moveTo(Number.POSITIVE_INFINITY);
-  assert.equal(session.frame.violation?.rule, 'a read sees all entries committed before it began');
+  assert.equal(session.frame.violation?.rule, 'a read sees what was committed before it');
   assert.match(session.trace, /BROKEN: a read sees .*\n$/);
   assert.equal(session.isAtEnd, false);
   assert.match(

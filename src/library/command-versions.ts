@@ -2,9 +2,9 @@
  * Assigns a state machine version to each command, so that versions never decrease along the log.
  *
  * The leader chooses the final version. It derives the version from its whole log, including the entries that it has
- * not applied yet, so the result does not depend on how far any node has replayed the log. A leader that runs 0.5.0
- * assigns no versions, so the proposing node also assigns one, as a lower bound. To know that bound, a restarted node
- * delays its commands until it has caught up.
+ * not applied yet, so the result does not depend on how far any node has replayed the log. A leader that runs
+ * raftwright 0.5.0 assigns no versions, so the proposing node also assigns one, as a lower bound. To know that bound, a
+ * restarted node delays its commands until it has caught up.
  */
 
 import { type Entry, hasQuorum, type Membership, membersOf, type RaftView } from '../raft/index.ts';

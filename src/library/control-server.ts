@@ -27,7 +27,7 @@ interface Requester {
 export class ControlServer {
   readonly #options: ControlServerOptions;
   readonly #requesters = new Map<string, Requester>();
-  /** This node's term when it started. Before it restarted, it cannot have been the leader of any later term. */
+  /** This node's term at startup. No earlier incarnation of this node can have been the leader of a later term. */
   readonly #firstTerm: number;
 
   constructor(options: ControlServerOptions) {

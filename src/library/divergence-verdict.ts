@@ -15,7 +15,7 @@ export function differsFromMajority(comparison: Comparison, node: StateHash): bo
     // A correct `restore` may change derived values, such as a checksum or the indices of a string table.
     if (field === 'state' && (node.isRestored || majority.isRestored)) return false;
     const [[theirNames, theirValues], [ownNames, ownValues]] = [theirs, own];
-    // Without `machineVersion`, different property names prove nothing: they may come from a newer, correct program.
+    // If `machineVersion` is not set, different property names do not prove divergence: one node may run newer code.
     return ownValues !== theirValues && (node.version > 0 || ownNames === theirNames);
   });
 }

@@ -12,8 +12,8 @@ export interface Divergence {
   /** The index in the log at which the states were compared. */
   readonly index: number;
   /**
-   * The nodes whose state differs from that of a majority. If no majority has the same state, it is
-   * unknown which one is right, and these are all nodes that were compared.
+   * The nodes whose state differs from that of a majority. If no majority has the same state, the
+   * correct state is unknown, and this lists every node that was compared.
    */
   readonly nodes: readonly string[];
   /**

@@ -33,7 +33,7 @@ export class OperationError extends Error {
 export interface Failure {
   readonly reason: OperationReason;
   readonly mayHaveHappened: boolean;
-  /** The beginning of the message, without its full stop. */
+  /** What went wrong, without a final full stop. The `OperationError` message begins with this text. */
   readonly what: string;
 }
 

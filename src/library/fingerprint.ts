@@ -6,7 +6,7 @@
  * scalars in a decoded value, each with the name of its property. Different fingerprints show that
  * the values differ. Equal fingerprints do not prove equality, so a weak, fast hash is enough.
  *
- * Logs contain fingerprints. A change of this algorithm needs new fields in internal-commands.ts.
+ * Fingerprints are stored in Raft logs, so a changed algorithm must use new fields in internal-commands.ts.
  */
 
 import { isDate, isMap, isObjectPrototype, isSet, isUint8Array } from '../common/realm.ts';
@@ -15,7 +15,7 @@ import { maxJsonDepth } from '../machine/json.ts';
 /** The hash of the set of property names, and the hash of the scalars. */
 export type Fingerprint = readonly [names: number, values: number];
 
-/** Bounds the traversal of a value, in which an object that is referenced from several places is visited repeatedly. */
+/** Limits the work of traversing a value. An object with several references to it is visited once per reference. */
 const maxVisits = 5_000_000;
 
 /**

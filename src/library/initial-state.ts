@@ -128,7 +128,7 @@ export class InitialState {
   }
 }
 
-/** Whether `current` has the fields and types of `initial`. Empty or null fields may have been filled. */
+/** Whether `current` has the fields and types of `initial`. A field that was empty or null may now hold data. */
 function hasSameLayout(initial: unknown, current: unknown): boolean {
   if (initial === null) return true;
   if (Array.isArray(initial) && Array.isArray(current)) {

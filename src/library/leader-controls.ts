@@ -54,8 +54,8 @@ export class LeaderControls {
       case 'done':
         return null;
       case 'stopped':
-        // If only the replica was stopped, to repair corrupt files, the node is still running, so report lost
-        // leadership.
+        // The replica also stops when the node repairs corrupt files. The node keeps running in that case, so report
+        // lost leadership.
         if (!this.#options.isStopped())
           return failed('leadershipLost', true, leadershipLostMessage);
         return failed('stopped', true, unknownOutcomeMessages.stopped);

@@ -4,7 +4,7 @@ import type { Effect, Entry } from '../raft/index.ts';
 export class LogPosition {
   /** The batches of entries that the core has emitted and that are not fully applied yet. */
   readonly #batches: (readonly Entry<unknown>[])[] = [];
-  /** The position in the first batch. */
+  /** The position of the next entry in the first of `#batches`. */
   #next = 0;
   #index = 0;
 

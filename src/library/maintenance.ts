@@ -41,7 +41,10 @@ export class Maintenance<Query> {
   #replica: AnyReplica<Query> | null = null;
   #stopPolling: Cancel = () => {};
   #hasStopped = false;
-  /** The index of this node's last internal command, which may not be applied locally yet. Infinite while in flight. */
+  /**
+   * The log index of the last internal command that this node submitted, which it may not have applied yet. Infinity
+   * while that command is in flight.
+   */
   #lastSubmittedIndex = 0;
   #comparedAtMs: number;
   #graceEndMs: number | null = null;

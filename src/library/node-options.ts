@@ -157,7 +157,10 @@ export const defaultTimeoutMs = 5000;
 
 export const defaultMaxCommandBytes: number = 1024 * 1024;
 
-/** Longer lists of node names are replaced by a hash in the cluster name, which appears in error messages. */
+/**
+ * The maximum length, in characters, of the list of node names in the cluster name. A longer list is replaced by its
+ * hash, because the cluster name appears in error messages.
+ */
 const maxShownNames = 1000;
 
 /**

@@ -224,9 +224,9 @@ export class RaftNode<Command, Query, Result> {
   }
 
   /**
-   * The lowest machine version that a new command can get. Once the node is ready, it is the lowest
-   * version of all members, as far as this node knows. During a rolling upgrade, do not send
-   * commands that this version does not support.
+   * The lowest state machine version that can be assigned to a new command. Once the node is ready, this is the lowest
+   * version that any member runs, as far as this node knows. During a rolling upgrade, do not send commands that this
+   * version does not support.
    */
   get commandVersion(): number {
     return this.#parts.life.commandVersion;

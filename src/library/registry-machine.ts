@@ -49,7 +49,7 @@ export class RegistryMachine<Query>
   readonly #options: RegistryMachineOptions<Query>;
   #registry: MachineRegistry = emptyRegistry;
   readonly #position = new LogPosition();
-  /** Whether a snapshot or the record of the initial state has determined the machine's state. */
+  /** Whether the machine has been initialized, either from a snapshot or from the initial state recorded in the log. */
   #isInitialized = false;
   readonly #initialRecords = new Map<string, InitialRecord>();
   readonly prepare?: (commands: readonly LoggedCommand[]) => Promise<void> | null;

@@ -13,8 +13,8 @@ const maxIntervals = 4;
 /**
  * Warns that a snapshot has failed.
  *
- * @param minInterval a lower bound on the snapshot interval from which the maximum log size is calculated
- * @throws Error if the log has reached its maximum size, so that the node must stop
+ * @param minInterval the log size limit is a multiple of this or the configured snapshot interval, whichever is larger
+ * @throws Error if the log has reached its maximum size. The node must then stop
  */
 export function reportSnapshotFailure(
   error: unknown,

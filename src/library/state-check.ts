@@ -109,7 +109,7 @@ export class StateCheck {
    *
    * @param index the index of the internal command that may have changed the result
    * @param isOver whether another comparison begins now
-   * @throws Error after which the node must stop
+   * @throws Error if the node must stop
    */
   evaluate(comparison: Comparison, index: number, isOver: boolean): void {
     const { id, version } = this.#options;

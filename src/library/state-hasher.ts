@@ -63,8 +63,8 @@ export class StateHasher {
   }
 
   /**
-   * The time between state comparisons. It grows quadratically once the state exceeds `maxComparedBytes`, because
-   * checking whether the state has shrunk again requires encoding it, which blocks all nodes.
+   * The time between state comparisons. Above `maxComparedBytes`, it grows with the square of the state's size. Such a
+   * state is not hashed, but it must still be encoded to see whether it has shrunk, and encoding blocks all nodes.
    */
   get intervalMs(): number {
     return comparisonIntervalMs * Math.max(1, this.#stateBytes / maxComparedBytes) ** 2;

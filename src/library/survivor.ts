@@ -154,7 +154,7 @@ async function applyLog(
 ): Promise<{ readonly index: number; readonly term: number }> {
   const tail = entries.filter(({ index }) => index > (snapshot?.meta.index ?? 0));
   const last = tail.at(-1) ?? snapshot?.meta;
-  // A log that has an entry while the current term is 0 was left by an interrupted restore, and counts as empty.
+  // If the log has an entry but the current term is 0, a restore was interrupted. Treat that log as empty.
   if (last === undefined || hardState.currentTerm === 0) {
     throw new Error('its log is empty. Use the directory of a node that has kept its data');
   }
@@ -191,8 +191,8 @@ async function committedIndexOf(
   const state = await examineState(disk);
   const terms = 'cluster' in state ? (state.cluster?.terms ?? []) : [];
   const last = entries.at(-1) ?? { index: 0, term: 0 };
-  // This log is a prefix of the log of the leader of `last.term`. That leader had every entry committed in its own or
-  // an earlier term, so the commit indices of those terms apply to this log too. (Paper 5.4)
+  // The leader of `last.term` had this log as a prefix of its own. It also had all entries that were committed in its
+  // term or earlier, so the commit indices of those terms apply to this log too. (Paper 5.4)
   const known = terms
     .filter(({ term }) => term <= last.term)
     .map(({ commitIndex }) => Math.min(commitIndex, last.index));

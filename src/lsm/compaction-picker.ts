@@ -89,7 +89,7 @@ export function pickForPurge(
   return null;
 }
 
-/** Forces a rewrite instead of a trivial move into the deepest level, because only a rewrite drops tombstones. */
+/** Turns a trivial move into a rewrite if it targets the deepest level, because only a rewrite drops tombstones. */
 const forDeletions = (compaction: Compaction): Compaction => ({
   ...compaction,
   isMove: compaction.isMove && !compaction.isDeepest,
@@ -163,7 +163,7 @@ export function pickNeighbours(
 
 function planCompaction(levels: readonly Tables[], level: number, inputs: Tables): Compaction {
   const overlapped = overlapping(levels[level + 1] ?? [], ...rangeOf(inputs));
-  // Use the range of all merged tables, because tombstones of the overlapped ones may also shadow deeper entries.
+  // Include the `overlapped` tables in the key range, because their tombstones may also shadow deeper entries.
   const merged = rangeOf([...inputs, ...overlapped]);
   const isDeepest = levels
     .slice(level + 2)

@@ -1,6 +1,6 @@
 /**
- * Writes sorted entries to new tables: those of a memtable in a flush, or merged tables in a
- * compaction.
+ * Writes sorted entries to new tables. A flush takes the entries from a memtable, and a compaction takes them from the
+ * tables that it merges.
  *
  * The work is done in slices of about a millisecond, and yields to the event loop between them. Slices are measured in
  * bytes instead of time, so that the steps are deterministic.

@@ -33,7 +33,7 @@ const stallFactor = 8;
 /** The approximate maximum number of full-size tables in deeper levels that one output table may overlap. */
 const maxOverlappedTables = 8;
 
-/** When disk space is low, a table may be up to this many times `EngineSpace.fileBytes`. */
+/** The table size limit when disk space is low, as a multiple of `EngineSpace.fileBytes`. */
 const lowSpaceTableFactor = 2;
 
 export interface CompactorOptions {
@@ -112,7 +112,7 @@ export class Compactor {
     this.#running ??= Promise.resolve().then(() => this.#run());
   }
 
-  /** Starts compacting all current tombstones with the entries that they shadow. */
+  /** Starts compactions that remove all current tombstones, together with the entries that they shadow. */
   purge(): void {
     this.#purge = { level: 0, after: null };
     this.start();
@@ -124,7 +124,7 @@ export class Compactor {
     this.start();
   }
 
-  /** Clears the queue of tables to reclaim, after a snapshot has replaced them. */
+  /** Empties the queue of space-reclaiming compaction. Call this after a snapshot has replaced the tables. */
   clear(): void {
     this.#reclaimQueue.clear();
   }

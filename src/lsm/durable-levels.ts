@@ -49,7 +49,7 @@ interface Commit {
   readonly change: LevelsChange;
   /** The new log position, or null to keep the current one. */
   readonly position: Position | null;
-  /** Called instead of `onChange` when installing a snapshot. Its tables are not deleted if the commit fails. */
+  /** Called instead of `onChange` when a snapshot is installed. The snapshot's tables are kept if the commit fails. */
   readonly onReplaced?: () => void;
 }
 

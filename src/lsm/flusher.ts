@@ -80,14 +80,14 @@ export class Flusher {
   /**
    * Runs all pending flushes, or joins the run that is in progress.
    *
-   * @throws the disk's error. A memtable is kept, and can be flushed again
+   * @throws the disk's error. Unflushed memtables stay queued, so the flush can be retried
    */
   flush(): Promise<void> {
     this.#running ??= Promise.resolve().then(() => this.#run());
     return this.#running;
   }
 
-  /** Resolves when no flush is running, even if it failed. */
+  /** Resolves when no flush is running. Does not reject if a flush fails. */
   async waitForIdle(): Promise<void> {
     await this.#running?.catch(() => {});
   }

@@ -188,7 +188,7 @@ function hasNewerFormat(bytes: Uint8Array): boolean {
  * @throws the disk's error. The current manifest then remains in effect
  */
 export async function prepareManifest(disk: Disk, manifest: Manifest): Promise<string> {
-  // File numbers are never reused, so the file is empty.
+  // File numbers are never reused, so there is no earlier content to truncate.
   const name = `manifest-${manifest.nextNumber}.tmp`;
   try {
     await writeAndClose(disk, name, encodeManifest(manifest));

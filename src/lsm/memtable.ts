@@ -28,8 +28,9 @@ import { addKey, createFilter, mayContain } from './bloom.ts';
 import { compareBytes, copyBytes } from './bytes.ts';
 import { Cursor, type KeyRange } from './cursor.ts';
 
-// The layout of a node, as word offsets: the key length, the byte offset of the value, the value length or `deleted`,
-// the oldest node of the same key, and the key. The next pointers precede the node, with that of level 0 last.
+// The offsets of a skip list node's fields, in words: the key length, the byte offset of the value, the value length or
+// `deleted`, the oldest node with the same key, and the key. The node's `next` pointers, one per level, are stored
+// before these fields, with level 0 last.
 const keyLengthOffset = 0;
 const valueStartOffset = 1;
 const valueLengthOffset = 2;
@@ -168,7 +169,7 @@ export class Memtable {
     return node;
   }
 
-  /** Returns the offset of the next pointer that must be redirected to insert a key at this level. */
+  /** Returns the offset of the `next` pointer that must be updated to insert a key at this skip list level. */
   #linkBefore(key: Uint8Array, level: number): number {
     const link = nextOffset - level;
     let node = this.#before[level] as number;

@@ -30,7 +30,7 @@ const mebibyte = 2 ** 20;
 /** The maximum combined size of a key and its value. */
 const maxEntryBytes = 256 * mebibyte;
 
-/** The maximum number of full memtables that may wait for their flush. With more, writers should wait. */
+/** The maximum number of full memtables that may be waiting to be flushed. Above it, writers should stall. */
 export const maxImmutableMemtables = 1;
 
 /** @throws RangeError when an entry is too large */

@@ -23,7 +23,7 @@ export class SortedChanges extends Cursor {
     return this.next();
   }
 
-  /** @throws RangeError when a key does not come after the last one, or an entry is too large */
+  /** @throws RangeError when a key is not greater than the previous key, or an entry is too large */
   next(): null {
     const step = this.#changes.next();
     this.isAtEnd = step.done === true;

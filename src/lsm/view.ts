@@ -26,7 +26,7 @@ export const latestWatermark: number = 2 ** 31 - 1;
 /** A scan yields to the event loop after this many entries. */
 export const stepEntries = 2000;
 
-/** The number of result keys that share one allocation. */
+/** A range read packs about this many of the keys that it returns into one allocated array. */
 const sharedKeys = 64;
 
 export class StoredView implements View {

@@ -31,7 +31,7 @@ export class Writer {
   #isWithinEntry = false;
   #failure: EngineFault | null = null;
   #isClosed = false;
-  /** Whether a snapshot is replacing all contents. A concurrent write could restore old data over it. */
+  /** Whether a snapshot is replacing all contents. A concurrent write could bring back old data. */
   #isReplacing = false;
   readonly #stall = new WriteStall(() => !this.#isFlushBehind && !this.compactor.mustStallWrites);
 

@@ -29,7 +29,7 @@ export type ParsedLine =
       readonly replyTo: ReturnAddress | null;
     };
 
-/** An oversized line is still parsed up to this multiple of the size limit, so its sender can get an error reply. */
+/** An oversized line is still parsed if it is at most this many times the limit, so that its sender gets an error. */
 const oversizeFactor = 4;
 
 export class MessageReader {

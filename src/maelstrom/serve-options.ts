@@ -22,8 +22,8 @@ export interface ServeOptions<Command, Query, Result, Machine> {
    */
   readonly requestTimeoutMs?: number;
   /**
-   * Whether the node runs under Maelstrom. If so, it drops replies that may reach a client after its timeout because of
-   * network delays, a pause or a restart. Detected automatically by default, or false if `createStore` is set.
+   * Whether the node runs under Maelstrom. If so, the node drops a reply when network delays, a pause or a restart may
+   * make it arrive after the client has timed out. Default: detected automatically, or false if `createStore` is set.
    */
   readonly isUnderMaelstrom?: boolean;
   readonly clock?: Clock;

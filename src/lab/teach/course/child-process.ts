@@ -48,7 +48,7 @@ const env = {
   PYTHONUNBUFFERED: undefined,
   // Makes the order of Python's sets repeatable.
   PYTHONHASHSEED: '0',
-  // Extra certificates more than double the start time of Node.js, and a node needs none.
+  // Loading extra CA certificates more than doubles the startup time of Node.js, and the student's program needs none.
   NODE_EXTRA_CA_CERTS: undefined,
 };
 

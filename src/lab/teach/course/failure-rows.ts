@@ -1,6 +1,7 @@
 /**
- * Computes the rows and lanes of a failure diagram. The trace is incomplete, and the grader cannot see a node's state.
- * A role is therefore drawn only at a step that reveals it, and between two steps that reveal the same role.
+ * Computes the rows and lanes (columns) of the sequence diagram that shows a failure. The trace is incomplete, and the
+ * grader cannot see a node's state. A role is therefore drawn only at a step that reveals it, and between two steps
+ * that reveal the same role.
  */
 
 import { describeEvent } from '../../check/wire/event-text.ts';

@@ -8,7 +8,7 @@ import { layOutMessages } from './message-layout.ts';
 import type { Frame } from './session.ts';
 import type { ViewModel } from './view-model.ts';
 
-/** A step's animation lasts at most this many rounds of simultaneous messages. Longer steps are sped up. */
+/** A step with more than this many rounds of simultaneous messages is sped up, to limit the length of its animation. */
 const maxFullSpeedRounds = 4;
 /** A step with more than this many rounds of messages is shown without animation. */
 const maxAnimatedRounds = 14;

@@ -225,7 +225,7 @@ const snapshotEpisodes: readonly ((generator: StepGenerator) => Step[])[] = [
     generator.wait(100),
     ...generator.maybe(generator.isolateLeader(), election),
   ],
-  // A node that is behind campaigns against nodes whose logs are empty except for a snapshot.
+  // A lagging node starts an election after the other nodes have compacted their entire logs.
   (generator) => [
     ...compactPastFollower(generator),
     generator.wait(200),
@@ -248,7 +248,7 @@ const snapshotEpisodes: readonly ((generator: StepGenerator) => Step[])[] = [
     snapshot,
     generator.wait(100),
   ],
-  // A leader crashes while it takes a snapshot, and has an entry in flight.
+  // A leader with an entry in flight crashes while it is taking a snapshot.
   (generator) => [
     heal,
     generator.networkMode('calm'),

@@ -15,7 +15,7 @@ import { tickMs } from './member.ts';
 import type { Command, Plan, Step, Target } from './plan.ts';
 
 export interface FailedRun {
-  /** The plan, truncated at the failing step. */
+  /** The run's planned faults and requests, truncated at the step that failed. */
   readonly plan: Plan;
   readonly violation: RuleViolation;
   readonly trace: readonly TraceEvent[];

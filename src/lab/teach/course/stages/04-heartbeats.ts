@@ -87,9 +87,9 @@ async function refusesDeposedLeader(fixture: Fixture): Promise<void> {
 }
 
 /**
- * Returns whether the program counts votes only while it is a candidate. If it does, then becoming leader illegally
- * means that it failed to step down. This probe sends votes that no real peer could send, so it never fails the stage;
- * it only selects which rule to report.
+ * Returns whether the node counts votes only while it is a candidate. If such a node wrongly becomes leader, the cause
+ * is that it failed to step down. This probe sends votes that no real peer could send, so it never fails the stage. It
+ * only selects which rule to report.
  */
 async function countsVotesOnlyAsCandidate(program: Program): Promise<boolean> {
   let isElected = false;
@@ -102,7 +102,7 @@ async function countsVotesOnlyAsCandidate(program: Program): Promise<boolean> {
       await fixture.advance(maxDelayMs);
     };
     await probe(fixture, makeLeader(fixture, fixture.peer(2), []));
-    // If these votes make the follower act as leader, the safety checks abort the check and `isElected` stays false.
+    // If these votes make the follower act as leader, a safety check throws, and `isElected` stays false.
     await vote();
     await expectCampaign(fixture);
     await vote();

@@ -140,7 +140,7 @@ async function keepsLogForLong(fixture: Fixture): Promise<void> {
 
 async function acceptsFigure7Repairs(fixture: Fixture): Promise<void> {
   for (const [name, terms] of figure7FollowerTerms) {
-    // Terms cannot decrease, so offset the terms of Figure 7 to reuse one process for all six followers.
+    // One process plays all six followers in turn. Its term cannot decrease, so add an offset to Figure 7's terms.
     const base = 10 * Math.ceil((fixture.term + 1) / 10);
     const raised = (log: readonly number[]): number[] => log.map((term) => base + term);
     fixture.beginCase(`n1 is follower (${name}) of Figure 7, with all terms raised by ${base}.`);

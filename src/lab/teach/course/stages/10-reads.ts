@@ -198,8 +198,8 @@ async function deposedLeaderServesNoStaleResult(
   await fixture.call(read(1), 'c3');
   if (pending === undefined) await fixture.advance(maxDelayMs);
   else await fixture.passLongWait();
-  // Let n1 learn the new term, either from n3's response, which must not count as confirming n1's leadership, or from
-  // n3's heartbeat.
+  // Let n1 learn the new term from n3, through either a response or a heartbeat. n1 must not count such a response as a
+  // confirmation of its leadership.
   if (command.type === 'read' && pending === undefined) heal(fixture, [n3]);
   else await probe(fixture, n3, 0);
   await fixture.advance(2 * maxDelayMs);

@@ -46,7 +46,10 @@ const commitSymptoms = [
 
 const isSave = ({ dest }: Message): boolean => dest === 'disk';
 
-/** Restarts the node, and attributes any later sign of lost state to the persistence rules. */
+/**
+ * Restarts the node. If it then behaves as if it had forgotten its term, vote or log, the grader reports the failure as
+ * a violation of a persistence rule.
+ */
 async function restart(fixture: Fixture): Promise<void> {
   await fixture.restart();
   const cause = (rule: Rule): Rule => (fixture.savedTooLate ? rules.saveBeforeSending : rule);

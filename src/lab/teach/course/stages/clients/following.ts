@@ -31,7 +31,7 @@ import * as rules from '../rules/index.ts';
 
 export async function hasNoLeader(fixture: Fixture): Promise<void> {
   fixture.beginCase('Clients write while n1 knows no leader. Later, n2 leads.');
-  // If the setup replicated an initial log, the node still knows that leader. Let it time out and forget the leader.
+  // If the node was given an initial log, it still follows the leader that sent it. Wait for the node to time out.
   if (fixture.initialLog.length > 0) await expectCampaign(fixture);
   await expectNoLeader(fixture, 9);
 }

@@ -177,7 +177,8 @@ export async function needsMajority(fixture: Fixture): Promise<void> {
   const [n2, last] = [fixture.peer(2), fixture.peer(checker.size)];
   const startMs = fixture.nowMs;
   await replicateLog(fixture, n2, []);
-  // Use a shorter wait if the node buffers its output, because its PreVote may appear shortly before its next timeout.
+  // If the node buffers its output, the grader may see its PreVote only shortly before the node times out again. Use a
+  // shorter wait in that case.
   const gapMs = fixture.nowMs === startMs ? maxDelayMs : 2 * tickMs;
   await expectPreVotes(fixture, n2.term, rules.askBeforeCampaigning);
   const refusal = refusalOf(last, n2.term);

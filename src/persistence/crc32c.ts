@@ -12,7 +12,7 @@
 
 const polynomial = 0x82f63b78;
 
-/** The input length, in bytes, from which folding the input first is faster than using table lookups alone. */
+/** For input of at least this many bytes, it is faster to fold the input first than to use only table lookups. */
 const minFoldingBytes = 3072;
 
 const divide = createDivision();

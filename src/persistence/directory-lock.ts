@@ -265,7 +265,7 @@ async function isAlive(path: string, claim: Claim): Promise<boolean> {
 
 /** Checks by PID and start time whether a lock claimant is running. Used if it has no liveness socket. */
 function isRunning({ pid, startTime }: Claim): boolean {
-  // The caller did not find this claim in `heldClaims`, so if this process made the claim, it is stale.
+  // The caller did not find this claim in `heldClaims`, so the claim is stale if this process made it.
   if (pid === process.pid && startTime === (startTimeOf(pid) ?? '')) return false;
   const now = startTimeOf(pid);
   return now === null ? processExists(pid) && startTime === '' : now === startTime;

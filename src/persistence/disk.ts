@@ -103,7 +103,7 @@ export interface DiskFile {
 }
 
 /**
- * A large file is fsynced each time that this many bytes have been written to it. Small flushes matter because the
+ * A large file is fsynced each time that this many bytes have been written to it. Flushes must stay small, because the
  * log's fsyncs stall while the disk flushes other data. (`bytes_per_sync` in RocksDB)
  */
 export const bytesPerSync: number = 1024 * 1024;

@@ -56,8 +56,8 @@ export async function readIdentity(disk: ReadOnlyDisk): Promise<Identity> {
     throw new StoreRefusal('damaged', where, 'invalid JSON', disk.path);
   }
   const { format, store, node, cluster, checksum } = value ?? {};
-  // If the checksum matches once `format` is replaced by the current version, then a higher `format` is a corrupt
-  // field, not a newer format.
+  // A higher `format` means either a newer writer or a corrupt field. The field is corrupt if the checksum matches
+  // after `format` is set to the current version.
   const matchesKnownFormat =
     checksum === checksumOf({ ...value, format: formatVersion } as Identity);
   if (typeof format === 'number' && format > formatVersion && !matchesKnownFormat) {

@@ -184,8 +184,8 @@ function damageOf(
     return { problem, offset: 0, what };
   }
   if (!hasRecords) {
-    // The oldest segment always has a start record: a new store writes one before it is complete, and compaction
-    // removes a segment only after the next segment has one.
+    // The oldest segment always has a start record. The first segment gets its start record while the store is being
+    // created, and compaction removes a segment only after the next segment has a start record.
     return { problem, offset: 0, what: 'the beginning of the segment is missing' };
   }
   return null;

@@ -97,8 +97,8 @@ export function addSnapshot(
 }
 
 /**
- * Appends the records for one store write to the batch. `installed` is the received snapshot that the write's chunk
- * completes, if any.
+ * Adds the records of one `StoreWrite` to `batch`. If the write contains the last chunk of a received snapshot,
+ * `installed` is that snapshot.
  */
 export function addWrite<Command>(
   batch: RecordBatch,

@@ -200,8 +200,8 @@ async function rewriteLast(file: DiskFile, { lastWrite }: SegmentReadResult): Pr
 
 /**
  * Overwrites a torn write with zeros. If a crash interrupts this, the remains must still look torn rather than corrupt
- * (see segment-scan.ts). Everything from the last byte of the torn record's header onward is therefore zeroed first,
- * and the start of that header last.
+ * (see segment-scan.ts). It therefore takes two steps: first it zeroes the last byte of the torn record's header and
+ * everything after it, and then it zeroes the rest of that header.
  */
 async function zeroTornTail(file: DiskFile, from: number, to: number): Promise<void> {
   const lastOfHeader = from + headerBytes - 1;

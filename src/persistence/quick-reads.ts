@@ -24,8 +24,8 @@ const maxQuickBytes = 64 * 1024;
 export class QuickReads {
   readonly #now: () => number;
   /**
-   * When the time budget for slow reads will be full again. By then, past slow reads will have taken no more than
-   * `maxSlowReadFraction` of the elapsed time.
+   * The time at which the budget for slow reads will be fully restored. By then, past slow reads will have taken no
+   * more than `maxSlowReadFraction` of the elapsed time.
    */
   #budgetRestoredAtMs = 0;
 

@@ -124,7 +124,7 @@ async function isFromNewerVersion(
   }
 }
 
-/** Plans zeroing any garbage after a segment's end record. This loses nothing, as no data is ever written there. */
+/** Plans to zero any garbage after a segment's end record. This loses nothing, as no data is ever written there. */
 async function clearAfterEnd({ disk, examination }: RepairContext): Promise<RepairStep | null> {
   const { point, segments } = examination;
   const segment = segments.find(({ number }) => number === point?.segment);
@@ -136,7 +136,7 @@ async function clearAfterEnd({ disk, examination }: RepairContext): Promise<Repa
 }
 
 /**
- * Plans dropping corrupt old segments without data loss. Each segment begins with a copy of the term, vote and snapshot
+ * Plans to drop corrupt old segments without data loss. Each segment begins with a copy of the term, vote and snapshot
  * reference, so old segments are redundant if the remaining ones contain every entry after the snapshot.
  */
 async function quarantineOldSegments(context: RepairContext): Promise<RepairStep | null> {
@@ -160,7 +160,7 @@ async function quarantineOldSegments(context: RepairContext): Promise<RepairStep
 }
 
 /**
- * Plans dropping a corrupt snapshot, which is possible if the log still starts at index 1. The repair adds a new
+ * Plans to drop a corrupt snapshot, which is possible if the log still starts at index 1. The repair adds a new
  * segment whose start record references no snapshot.
  */
 async function dropSnapshot({

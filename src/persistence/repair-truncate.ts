@@ -1,6 +1,7 @@
 /**
- * Truncates a log at the first corruption. This loses entries, so the repair salvages what it can: the term and vote,
- * which records after the corruption may contain, and the newest snapshot, which may cover more than the remaining log.
+ * Truncates a log at the first corruption. This loses entries, so the repair salvages what it can. It looks for a newer
+ * term and vote in the records after the corruption. It also keeps the newest snapshot, which may cover more entries
+ * than the remaining log.
  */
 
 import type { HardState } from '../raft/index.ts';
@@ -136,7 +137,7 @@ function recordsFor(
   return Buffer.from(batch.bytes);
 }
 
-/** Plans to quarantine the snapshots that the repaired log does not reference, which startup would otherwise delete. */
+/** Plans to quarantine the snapshots that the repaired log does not reference. Otherwise startup would delete them. */
 function unusedSnapshots(
   { examination }: RepairContext,
   { replay }: RetainedLog,

@@ -47,7 +47,7 @@ export async function replaceSmallFile(
   contents: Uint8Array,
   temporaryName: string,
 ): Promise<void> {
-  // Opening does not truncate, so a longer leftover file would keep its trailing bytes.
+  // Remove any leftover temporary file. Opening does not truncate it, so old bytes could remain after the new contents.
   if ((await disk.list()).includes(temporaryName)) await disk.remove(temporaryName);
   await writeAndClose(disk, temporaryName, contents);
   await disk.rename(temporaryName, name);

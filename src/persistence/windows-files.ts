@@ -11,9 +11,9 @@ const isWindowsError = (error: unknown, codes: readonly string[]): boolean =>
 export const syncFlags = (): string => (isWindows() ? 'r+' : 'r');
 
 /**
- * Rethrows the error of a directory fsync, unless Windows merely does not allow it. That happens for a directory in
- * which the user may not create files, such as C:\, and on some file systems. The durability of directory entries then
- * depends on the NTFS journal.
+ * Rethrows the error of a directory fsync, unless the error only means that Windows does not allow the fsync. That
+ * happens for a directory in which the user may not create files, such as C:\, and on some file systems. The durability
+ * of directory entries then depends on the NTFS journal.
  */
 export function ignoreUnsupportedSync(error: unknown): void {
   if (!isWindowsError(error, ['EPERM', 'EACCES', 'EISDIR', 'EINVAL', 'ENOTSUP'])) throw error;

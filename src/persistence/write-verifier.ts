@@ -3,8 +3,8 @@
  * a process on another host has taken over the directory, or if the directory or file was deleted or replaced by a
  * copy.
  *
- * A process that takes a directory first replaces the lock file, and then reads the log. So the
- * next owner sees every write that was durable while the lock was still held.
+ * A process that takes over a directory replaces the lock file before it reads the log. So the
+ * next owner sees every write that was durable while this process still held the lock.
  */
 
 import { join } from 'node:path';

@@ -41,7 +41,7 @@ type Handler<R extends RoleKind, M extends MessageKind> = <Command>(
 const stale = (state: RaftState<unknown>, _role: Role, message: Message<unknown>): void =>
   drop(state, message, 'stale');
 
-/** Drops a message that only a leader sends when this node is the leader, because a term cannot have two leaders. */
+/** On a leader, drops a message that only a leader may send, because a term cannot have two leaders. */
 const impossible = (state: RaftState<unknown>, _role: Role, message: Message<unknown>): void =>
   drop(state, message, 'impossible');
 

@@ -3,8 +3,8 @@
  *
  * Term and vote must be durable before any reply that depends on them, and entries before they are
  * acknowledged. (Paper, Figure 2: "updated on stable storage before responding to RPCs") A leader
- * may send entries that are not yet on its own disk, but counts itself only for entries that are.
- * (Dissertation 10.2.1)
+ * may send entries that are not yet on its own disk, but it counts towards their quorum only once
+ * it has stored them. (Dissertation 10.2.1)
  */
 
 import { assert, violated } from './assert.ts';

@@ -156,7 +156,7 @@ export function drainLeader<Command>(state: RaftState<Command>, leader: Leader):
 
 /**
  * Check-quorum: whether a quorum has been in contact within `silenceLimit`. A leader without a quorum must step down,
- * because the others may have elected a new leader and its clients would wait in vain. (Dissertation 6.2)
+ * or its clients would wait in vain while the other nodes may have elected a new leader. (Dissertation 6.2)
  */
 function hasRecentQuorum(state: RaftState<unknown>, leader: Leader): boolean {
   const isRecent = (voter: NodeId): boolean => {

@@ -46,8 +46,8 @@ export function membershipAt(state: RaftState<unknown>, index: LogIndex): Member
 
 /**
  * Whether this node may start an election: it is a voter, or its removal is not yet known to be committed. The second
- * case prevents a deadlock. If only this node has the entry that removes it, it denies its vote to the other nodes,
- * whose logs are shorter, so it may be the only node that can win. (Dissertation 4.2.2)
+ * case prevents a deadlock. Suppose that the removal entry is only in this node's log. The other nodes then have
+ * shorter logs and cannot get this node's vote, so it may be the only node that can win. (Dissertation 4.2.2)
  */
 export function mayCampaign(state: RaftState<unknown>): boolean {
   const committed = state.memberships.findLastIndex((it) => it.index <= state.commitIndex);

@@ -72,8 +72,8 @@ export interface VoteResponse extends Envelope {
 
 /**
  * The reply to any request from an older term. (Paper 5.1; Figure 2: "reply false if term < currentTerm") It is a
- * separate message type rather than a negative response, because its receiver may lead the newer term by now and must
- * not mistake it for a response to a request from that term.
+ * separate message type, because its receiver may by now be the leader of the newer term. That leader could mistake an
+ * ordinary rejection for the response to one of its current requests.
  */
 export interface NewerTerm extends Envelope {
   readonly kind: 'newerTerm';

@@ -81,8 +81,8 @@ export interface RaftOptions<Command> {
   /** This node's id. */
   readonly id: NodeId;
   /**
-   * The bootstrap membership, identical on all initial members. For a node that joins later, pass either a membership
-   * that does not include it or the one that it will join. Later memberships are read from the log.
+   * The bootstrap membership, identical on all initial members. For a node that joins later, pass either the membership
+   * that the node will join, or any membership without that node. Later memberships are read from the log.
    */
   readonly membership: Membership;
   /** Seed of this core's random generator. Use a different one for each node and for each start. */

@@ -253,7 +253,7 @@ export function ticksToReadRequest(state: RaftState<unknown>, follower: Follower
   return ticksUntilRetry(follower.ticksSinceReadRequest, retryInterval(state));
 }
 
-/** Handles the leader's read index. It is valid for the reads of the echoed request and of all earlier requests. */
+/** Handles a read index from the leader. The index is valid for the answered request and for all earlier ones. */
 export function handleReadIndexResponse(
   state: RaftState<unknown>,
   message: ReadIndexResponse,

@@ -77,8 +77,8 @@ function replicateTo<Command>(
   if (progress.nextIndex <= state.log.baseIndex) sendSnapshot(state, progress);
   requestChunk(state, progress);
 
-  // Send the entries from `nextIndex` on, or a probe, which may be empty. Otherwise keep the follower from timing out
-  // with a heartbeat or a commit hint (a heartbeat that needs no response).
+  // Send the entries from `nextIndex` on, or a probe, which may be empty. Otherwise send a heartbeat or a commit hint
+  // (a heartbeat that needs no response), so that the follower does not time out.
   const needsAppend = lastIndex(state.log) >= progress.nextIndex || progress.mode.kind === 'probe';
   if (needsAppend && canSendAppend(progress, state.settings)) {
     sendAppend(state, leader, progress);
@@ -237,8 +237,8 @@ function sendSnapshot(state: RaftState<unknown>, progress: Progress): void {
 }
 
 /**
- * Stops replicating to a peer that was removed from the cluster, once the peer is unreachable or has been sent a commit
- * index that shows that its removal is committed.
+ * Stops replicating to a peer that was removed from the cluster, once the peer is unreachable or has been notified that
+ * its removal is committed.
  */
 function dropDeparted(state: RaftState<unknown>, leader: Leader): void {
   if (!leader.progress.some((progress) => progress.isDeparting)) return;

@@ -14,7 +14,7 @@ export interface Settings {
   readonly electionTimeoutTicks: { readonly min: number; readonly max: number };
   /**
    * The maximum interval between a busy leader's messages to a follower, in ticks, while the election timeout is at its
-   * minimum. An idle leader may use up to three times this interval, and extends the election timeout to match.
+   * minimum. An idle leader may use up to about three times this interval, and extends the election timeout to match.
    */
   readonly heartbeatTicks: number;
   /**

@@ -76,7 +76,7 @@ function isSendingSnapshot(state: RaftState<unknown>): boolean {
   );
 }
 
-/** Whether the entries passed to the driver since the last snapshot reach either snapshot threshold. */
+/** Whether enough entries, by count or by size, have been passed to the driver since the last snapshot. */
 function isSnapshotDue(
   { snapshots, settings, applyingIndex }: RaftState<unknown>,
   thresholdFactor: number,
@@ -201,7 +201,7 @@ export function handleSnapshot(state: RaftState<unknown>, message: SnapshotReque
 
 /**
  * Skips bytes that the follower already has from an earlier snapshot. Under load, the leader may
- * replace a large snapshot before all of it has arrived. Without this, the transfer could restart forever.
+ * replace a large snapshot before all of it has arrived. Without skipping, the transfer could restart forever.
  */
 export function skipKnownBytes(
   { snapshots }: RaftState<unknown>,

@@ -247,7 +247,7 @@ export interface Snapshots {
 /** The effects queued for the next `drain`. Besides these, `drain` derives some effects from the core's state. */
 export interface Outbox<Command> {
   effects: Effect<Command>[];
-  /** Messages that wait until all writes so far are durable. */
+  /** Messages that are held back until all writes so far are durable. */
   gated: Message<Command>[];
   /** Confirmed reads, held until the entries up to their read index have been passed to the driver to apply. */
   readonly readsReady: { readonly requestId: RequestId; readonly index: LogIndex }[];
@@ -288,7 +288,7 @@ export interface RaftState<Command> {
   termLeader: NodeId | null;
   /**
    * The highest index known to match the current leader's log. A follower must not commit beyond it, because later
-   * entries may be left over from an older term. (The highest "index of last new entry" of Figure 2 in this term)
+   * entries may be left over from an older term. (Figure 2: "index of last new entry", at its highest in this term)
    */
   verifiedIndex: LogIndex;
   /** The greatest commit index that the current term's leader has announced. */

@@ -6,8 +6,8 @@
  * All attempts of a command use the same sequence number in this node's session, so the command takes effect once and
  * the result of any attempt is valid. A command is retried when the leader changes, when an attempt is rejected, and
  * after a timeout, because messages can be lost. The timeout backs off exponentially, so that retries do not flood the
- * leader. A large command is not retransmitted to the same node; its status is polled instead. Only a few large
- * commands are in flight at a time (send-queues.ts), so that small ones can overtake them.
+ * leader. A large command is not retransmitted to the same node; a `ForwardQuestion` polls its status instead. Only a
+ * few large commands are in flight at a time (send-queues.ts), so that small ones can overtake them.
  */
 
 import type { SessionCommand, SessionResult } from '../machine/session-command.ts';
@@ -298,8 +298,8 @@ export class Dispatcher<Command, Query, Result> {
 
   /**
    * Whether to ignore the leader's response and take the command's result from the local state machine. This applies to
-   * large results. It also applies when the leader reports a retried command as `forgotten`, because large results are
-   * evicted from the session cache first, but this node still computes the result when it applies the original entry.
+   * large results, and to a retried command that the leader reports as `forgotten`. Large results are the first to be
+   * evicted from the session cache, but this node still computes the result when it applies the original entry.
    */
   #usesLocalResult(
     { attempts, hasUnknownAttempt }: Request<Command, Query, Result>,

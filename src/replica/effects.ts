@@ -1,4 +1,4 @@
-/** Executes the core's effects, and completes the requests that wait for them. */
+/** Executes the core's effects, and completes the requests that are waiting for them. */
 
 import { messageOf } from '../common/message-of.ts';
 import type { SessionCommand, SessionResult } from '../machine/session-command.ts';

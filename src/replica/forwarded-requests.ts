@@ -1,9 +1,9 @@
 /**
  * Tracks commands forwarded by other nodes while they are pending in the local core.
  *
- * A node that gets no response retransmits its command or, if the command is large, polls its status. If the first
- * attempt is still pending, the retry is not proposed, and both attempts receive the same result. Otherwise the command
- * is appended to the log again, and its session deduplicates it.
+ * A node that gets no response retransmits its command. If the first attempt is still pending, the retry is not
+ * proposed, and both attempts receive the same result. Otherwise the command is appended to the log again, and its
+ * session deduplicates it. For a large command, the node sends a status poll (`ForwardQuestion`) instead.
  */
 
 import { TransientMap } from '../common/transient-map.ts';
@@ -37,7 +37,7 @@ interface ForwardedRequest {
   readonly from: NodeId;
   /** The deduplication key, which is identical for all retries of a command. */
   readonly key: string;
-  /** Whether the command is so large that its sender polls for its status instead of retransmitting it. */
+  /** Whether the command is so large that its sender sends a `ForwardQuestion` instead of retransmitting it. */
   readonly isLarge: boolean;
   /** The IDs of the original request and its retries, each of which gets a response. Keeps the last `maxAttempts`. */
   readonly attempts: Pick<ForwardRequest<never>, 'id' | 'attempt'>[];
@@ -121,8 +121,9 @@ export class ForwardedRequests<Command, Result> {
   }
 
   /**
-   * Handles a status poll for a forwarded command. If the command is pending, the response follows when it completes.
-   * Otherwise its outcome is reported as unknown, because the poll may have overtaken the command.
+   * Handles a `ForwardQuestion`, which polls the status of a forwarded command. If the command is pending, the response
+   * is sent when the command completes. Otherwise the outcome is reported as unknown, because the poll may have
+   * overtaken the command.
    */
   receiveStatusPoll(message: ForwardQuestion, nowMs: number): void {
     const { from, to, id, attempt } = message;

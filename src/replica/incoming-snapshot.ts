@@ -70,8 +70,8 @@ export class IncomingSnapshot {
   }
 
   /**
-   * Returns the upcoming byte range of files that this node already has, or null. The last file is never skipped,
-   * because its final chunk marks the end of the snapshot.
+   * If this node already has the next files of the snapshot, returns their byte range, and otherwise null. The last
+   * file is never skipped, because its final chunk marks the end of the snapshot.
    */
   #skippableRange(index: LogIndex): KnownBytes | null {
     let to = this.#offset - this.#receivedFileBytes;

@@ -40,7 +40,7 @@ export class LocalSession {
     return { kind: 'command', session: this.#id, sequence, firstOpen, command };
   }
 
-  /** Releases a command's sequence number, because no client waits for its response any more. */
+  /** Releases a command's sequence number, once no client is waiting for its response. */
   release(command: SessionCommand<unknown>): void {
     if (command.kind !== 'command') return;
     this.#pendingSequences.delete(command.sequence);

@@ -42,8 +42,8 @@ export class StoreWithFiles<Command> implements LogStore<Command> {
   readonly #incoming: IncomingSnapshot;
   #current: CurrentSnapshot | null = null;
   /**
-   * The files of snapshots that were fully written but failed to save. They must be retained, because such a snapshot
-   * may have reached the disk despite a failed fsync, and be loaded after a restart.
+   * The files of snapshots whose save failed after all data had been written. These files must be retained, because
+   * such a snapshot may have reached the disk despite a failed fsync, and would then be loaded after a restart.
    */
   readonly #possiblySaved: StateFiles[] = [];
   /** Writes queued until the preceding snapshot chunk has been passed to the state machine. */

@@ -50,8 +50,8 @@ export interface ReplicaOptions<Command, Query, Result> {
    */
   readonly isLargeResult?: (result: Result) => boolean;
   /**
-   * Batching hook: lets a command linger at the leader, so that it shares a write and a message with later commands. It
-   * must call `propose` once, immediately or soon. Default: no lingering.
+   * A hook that can delay a command at the leader, so that the command shares a write and a message with later ones.
+   * The hook must call `propose` once, immediately or soon. Default: no delay.
    */
   readonly gather?: (command: Command, propose: () => void) => void;
   /**
@@ -103,8 +103,9 @@ export interface ReplicaOptions<Command, Query, Result> {
    */
   readonly isInternal?: (command: Command) => boolean;
   /**
-   * A follower ignores new entries while more than this many bytes of committed commands wait to be applied. The leader
-   * retransmits them. Default: no limit, so the in-memory log grows as long as the machine is slower than the leader.
+   * The limit on committed commands that are waiting to be applied, in bytes. Above it, a follower ignores new entries,
+   * which the leader retransmits later. Default: no limit, so the in-memory log keeps growing while the follower's
+   * state machine is slower than the leader.
    */
   readonly maxUnappliedBytes?: number;
   /**

@@ -214,7 +214,7 @@ export class Replica<Command, Query, Result> {
    * It settles at the deadline at the latest.
    *
    * @param bytes the size of the command, if the caller knows it; default: the result of `sizeOf`
-   * @param limitMs the maximum extended timeout while large messages are transferring slowly; default: no extension
+   * @param limitMs the limit up to which slow transfers of large messages may extend `timeoutMs`; default: no extension
    */
   submit(
     operation: Operation<Command, Query>,
@@ -334,7 +334,7 @@ export class Replica<Command, Query, Result> {
     }
   }
 
-  /** Called by the transport when it can send to a peer again, and its recent messages may have been lost. */
+  /** Called by the transport when a peer is reachable again. Recent messages to that peer may have been lost. */
   notePeerLost(peer: NodeId): void {
     this.#step({ kind: 'peerUnreachable', peer });
     if (!this.#isStopped) this.#dispatcher.retry(peer);

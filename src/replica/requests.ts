@@ -62,7 +62,7 @@ export class Requests<Command, Query, Result> {
   /** A lower bound on the deadlines of all pending requests. */
   #earliestDeadlineMs = Number.POSITIVE_INFINITY;
 
-  /** @param onEnded called whenever a request ends, because no client waits for it any more */
+  /** @param onEnded called whenever a request ends, that is, once no client is waiting for it */
   constructor(onEnded: (request: Request<Command, Query, Result>) => void) {
     this.#onEnded = onEnded;
   }

@@ -1,5 +1,5 @@
 /**
- * Limits how many large commands are sent at a time. Small commands bypass the limit. However many large commands are
+ * Limits how many large commands are sent at a time. Small commands bypass the limit. Even if many large commands are
  * waiting, only a few of them can be ahead of a small command on a link or in the log.
  */
 
@@ -12,7 +12,7 @@ export const smallCommandBytes = 1024;
  */
 const queueLimits = [16 * 1024, 128 * 1024, Number.POSITIVE_INFINITY];
 
-/** 0 for a small command, 1 for a medium one, and 2 for a large one. */
+/** The size class of a command, as an index into `queueLimits`: 0 for the smallest commands, 2 for the largest. */
 export const sizeClassOf = (bytes: number): number =>
   queueLimits.findIndex((limit) => bytes <= limit);
 
@@ -34,7 +34,7 @@ export class SendQueues<Item extends Sized> {
     return item.bytes <= smallCommandBytes || this.#queueOf(item).tryAcquire(item);
   }
 
-  /** Removes the item from its queue, whether it waits or is in flight. */
+  /** Removes an item from its queue. The item may be in flight, or still waiting to be sent. */
   end(item: Item): void {
     this.#queueOf(item).end(item);
   }

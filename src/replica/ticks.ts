@@ -106,8 +106,8 @@ export class Ticks {
 const noTicks: readonly TickInput[] = [];
 
 /**
- * Builds `count` tick inputs, but no more than the maximum election timeout. That many ticks without contact are enough
- * to make a leader step down.
+ * Builds `count` tick inputs. The count is capped at the maximum election timeout, because that many ticks without
+ * contact are enough to make a leader step down.
  */
 function ticks(count: number, { settings }: RaftView, lateTicks: number): TickInput[] {
   const inputs: TickInput[] = [];

@@ -26,15 +26,15 @@ export interface ForwardRequest<Command> {
 }
 
 /**
- * Polls the status of a large forwarded command, instead of retransmitting it. If the receiver does not have the
- * command, it responds that the outcome is unknown, with the reason `compacted`. Otherwise it responds once the outcome
- * is known.
+ * A status poll: asks for the outcome of a large forwarded command, and is sent instead of retransmitting the command.
+ * If the receiver does not have the command, it responds that the outcome is unknown, with the reason `compacted`.
+ * Otherwise it responds once the outcome is known.
  */
 export interface ForwardQuestion {
   readonly kind: 'forwardQuestion';
   readonly from: NodeId;
   readonly to: NodeId;
-  /** The `id` and `attempt` of the `ForwardRequest` being polled. The response echoes both. */
+  /** The `id` and `attempt` of the `ForwardRequest` that this message asks about. The response echoes both. */
   readonly id: number;
   readonly attempt: number;
   /** The command's session ID and sequence number. */

@@ -3,8 +3,8 @@
 import type { AppendRequest, CommitHint, RaftView } from '../raft/index.ts';
 
 /**
- * Trims an append to a prefix of entries that `fits` accepts. The leader retransmits the dropped entries, and applying
- * the prefix may free disk space for them.
+ * Drops entries from the end of an append until `fits` accepts it. The leader retransmits the dropped entries later.
+ * By then, applying the entries that were kept may have freed disk space.
  */
 export function trimAppend<Command>(
   append: AppendRequest<Command>,
@@ -26,8 +26,9 @@ function withoutEntries<Command>(
   { log, verifiedIndex }: RaftView,
 ): AppendRequest<Command> | CommitHint {
   const { from, to, term, prevIndex, commitIndex, electionTicks } = append;
-  // Keep an empty append if its consistency check can extend the log prefix known to match the leader's. After a
-  // restart or an election, the follower needs that check before it can apply the entries that it already has.
+  // The log is known to match the leader's only up to `verifiedIndex`. If `prevIndex` is a later entry of the log,
+  // return an empty append, so that the consistency check still runs. After a restart or an election, the follower
+  // needs that check before it can apply the entries that it already has.
   const verifiesMore = prevIndex > verifiedIndex && prevIndex <= log.baseIndex + log.entries.length;
   if (verifiesMore) return { ...append, entries: [] };
   return { kind: 'commitHint', from, to, term, commitIndex, electionTicks };

@@ -52,7 +52,7 @@ export function defaultRequestTimeoutMs(workload: string, meanLatencyMs: number)
 
 /**
  * The request age in milliseconds beyond which the node drops its reply. By then Maelstrom may have removed the
- * timed-out client, and it stops reading from a node that replies to a removed client.
+ * timed-out client. If a node replies to a removed client, Maelstrom stops reading that node's output.
  *
  * @param cpuLoad the load of Maelstrom's host, from 0 to 1. Under CPU starvation, the request and the reply may be
  * queued in Maelstrom for seconds, which the node cannot observe.

@@ -44,8 +44,8 @@ const isScript = (command: string): boolean =>
   shell.test(command) && !interactiveShell.test(command);
 
 /**
- * Matches the command line of Maelstrom's JVM by the arguments `test … --bin`. Leiningen hides those arguments, so the
- * project name `maelstrom` matches too.
+ * Recognizes the command line of Maelstrom's JVM by the arguments `test … --bin`. Leiningen (Clojure's build tool)
+ * hides those arguments, so the pattern also accepts the project name `maelstrom`.
  */
 const maelstromArguments =
   / (test (.* )?--bin[ =]|-Dmaelstrom\.version=|maelstrom\.core\b|-jar (\S*\/)?maelstrom[^/ ]*\.jar)/;

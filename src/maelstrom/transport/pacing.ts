@@ -62,7 +62,7 @@ const maxByRoundTrip = { ms: 300, share: 0.3 };
  */
 const cpuLoadRange = { idle: 0.6, busy: 0.8 };
 
-/** The fraction of the batch interval for which a response waits for other messages. */
+/** How long a response is held back to be sent together with other messages, as a fraction of the batch interval. */
 const lingerShare = 1 / 4;
 
 /** How a message is delayed while the node is busy. */
@@ -112,7 +112,7 @@ export class PacingTransport<Command, Result> implements Transport<Command, Resu
   readonly #inner: InnerTransport<Command, Result>;
   readonly #options: PacingOptions;
   readonly #queues = new Map<NodeId, Queue<Command, Result>>();
-  /** The number of batches that could be sent immediately at `#refilledAtMs`. */
+  /** The token bucket's level at the time `#refilledAtMs`. Each token allows one batch to be sent immediately. */
   #tokens = burst;
   #refilledAtMs: number;
   #isBatchDue = false;

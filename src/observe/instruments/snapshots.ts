@@ -107,7 +107,8 @@ function registerInstalling(registry: Registry, source: RaftSource): Instrument 
         return;
       }
       if (current?.index === incoming?.index && current?.term === incoming?.term) return;
-      // The Raft core stops tracking a complete snapshot before it has been restored. Do not count that as abandoned.
+      // The Raft core stops tracking a fully received snapshot before the state machine has restored it. Do not count
+      // such a snapshot as abandoned.
       if (current === null && core.snapshots.latest?.index === incoming?.index) return;
       if (incoming !== null) installed.abandoned.inc();
       incoming = current === null ? null : { ...current, sinceMs: source.now() };

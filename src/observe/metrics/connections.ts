@@ -23,7 +23,7 @@ const guaranteedRequestsPerSecond = 5;
  * Tracks the clients' connections, the rate of all their requests, and their unread responses.
  *
  * At the connection limit, the connection that has been idle the longest is closed. Connections that have not sent a
- * request yet are spared unless they make up a quarter of the limit, which gives a new health probe time to send its
+ * request yet are spared, unless they make up a quarter of the limit. This gives a new health probe time to send its
  * request. Once the per-second limit on connections or requests is reached, further ones are rejected for the rest of
  * that second, except for requests on low-rate connections. As a result, idle or flooding clients cost little, and a
  * scraper with a persistent connection is still served.

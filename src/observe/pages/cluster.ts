@@ -1,6 +1,6 @@
 /**
- * The cluster overview page, which every node serves at `/`. Its script polls `/cluster` (cluster/response-header.ts). The HTML
- * embeds no data, so it is identical on all nodes.
+ * The cluster overview page, which every node serves at `/`. Its script polls `/cluster` (cluster/response-header.ts).
+ * The HTML embeds no data, so it is identical on all nodes.
  */
 
 import { absenceKeys, momentSection, momentStyle, roleKeys } from './cluster/section.ts';

@@ -42,7 +42,7 @@ function base64({ buffer, byteOffset, byteLength }: Uint8Array): string {
   return Buffer.from(buffer, byteOffset, byteLength).toString('base64');
 }
 
-/** `asPlain` replaces more deeply nested values with an ellipsis. This also ends the recursion on a cyclic value. */
+/** `asPlain` replaces values nested deeper than this with an ellipsis, which also stops the recursion on a cycle. */
 const maxDepth = 600;
 
 function asPlain(value: unknown, depth: number): unknown {

@@ -11,8 +11,8 @@ import { fingerprintOf, messageReceived, messagesSent } from './node-messages.ts
 import type { LocatedEvent, LocatedTrace } from './read-trace.ts';
 
 /**
- * The maximum assumed clock skew, in milliseconds. The merge delays a receive event until it has seen the matching
- * send. If the sender's trace advances this far past the receive without one, the send is assumed to be unrecorded.
+ * The maximum assumed clock skew, in milliseconds. The merge delays a receive event until it finds the matching send
+ * event. If the sender's trace has none within this time after the receive, the send is assumed to be unrecorded.
  */
 const maxSkewMs = 1000;
 

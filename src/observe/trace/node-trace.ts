@@ -160,11 +160,11 @@ interface OpenTraceFile {
   readonly header: TraceHeader | null;
 }
 
-/** The maximum number of bytes read to find the header line of an existing file, which may not be a trace. */
+/** The maximum number of bytes to search for a header line. The limit is needed because the file may not be a trace. */
 const maxHeaderBytes = 1024 * 1024;
 
 function openForRun(path: string, isSameRun: (header: TraceHeader) => boolean): OpenTraceFile {
-  // This mode reads at any offset, and always appends.
+  // Mode `a+` allows reads at any offset, while writes always go to the end of the file.
   const file = openSync(path, 'a+');
   try {
     const header = headerOf(path, file);

@@ -14,7 +14,7 @@ import { fingerprintOf, messageReceived, messagesSent } from './node-messages.ts
 export const shivizPattern = '(?<event>.*)\\n(?<host>\\S*) (?<clock>{.*})';
 
 export interface ShivizOptions {
-  /** Whether the trace has network events. If not, messages come from inputs and effects. */
+  /** Whether the trace has network events. If not, messages are extracted from the Raft core's inputs and effects. */
   readonly hasNetwork: boolean;
   /** Describes an event. Only the first line is used. */
   readonly describe: (event: TraceEvent) => string;

@@ -68,8 +68,8 @@ const growthPerCampaign = 1.5;
 const stallMargin = 2;
 
 /**
- * The smoothing gain for a process stall that exceeds the current estimate. A single stall, which may just be process
- * startup, moves the estimate only part of the way, while repeated stalls make it converge.
+ * When a process stall exceeds the current estimate, the estimate grows by this fraction of the difference. A single
+ * stall, which may just be process startup, therefore has a limited effect. Repeated stalls make the estimate converge.
  */
 const stallGain = 1 / 2;
 

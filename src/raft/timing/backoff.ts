@@ -16,7 +16,7 @@ export function clusterScaleOf(state: RaftState<unknown>): number {
 }
 
 /**
- * The factor that widens the range of election timeouts, and the interval between vote requests.
+ * The factor that widens the range of election timeouts and lengthens the interval between vote requests.
  *
  * The factor grows with the number of voters, so that a larger cluster does not have more simultaneous candidates. It
  * also doubles after each failed election, up to the number of other voters. A larger cluster can afford this

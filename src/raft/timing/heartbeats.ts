@@ -61,7 +61,7 @@ function isKeepAliveDue(
  * Whether to send a heartbeat, because the leader needs a response. It needs one if the follower:
  *
  * - has been silent for `quietTime`;
- * - has sent only requests for several times that long, so it may have restarted unnoticed;
+ * - has sent requests but no response for several times `quietTime`, so it may have restarted unnoticed;
  * - has not acknowledged an append within half of the election timeout; or
  * - has not reported its leadership priority yet.
  *

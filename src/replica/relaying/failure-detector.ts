@@ -31,7 +31,8 @@ const messageRoles: { readonly [K in PeerMessageKind]: MessageRole } = {
   readIndexResponse: 'response',
   timeoutNow: 'notification',
   forwardRequest: 'request',
-  // A status poll for a pending command gets no prompt response, because the leader replies only after applying it.
+  // A `forwardQuestion` polls the status of a forwarded command. If the command is pending, there is no prompt
+  // response, because the leader replies only after applying the command.
   forwardQuestion: 'notification',
   forwardResponse: 'response',
 };

@@ -56,7 +56,7 @@ async function watch(): Promise<never> {
     if (feed.zeroMs !== zeroMs) frozenAtMs = null; // another run has begun
     if (head !== null && hasResponded) update(head);
     showUnreachableBanner(hasResponded);
-    // The browser competes with the nodes for CPU, so wait longer after a slow redraw, as with a large cluster.
+    // The browser competes with the nodes for CPU, so wait longer after a slow redraw. Large clusters redraw slowly.
     const pauseMs = document.hidden ? hiddenPauseMs : 4 * (performance.now() - startMs);
     const dueMs = sampleIntervalMs - ((Date.now() + pauseMs - pollOffsetMs) % sampleIntervalMs);
     await new Promise((resolve) => setTimeout(resolve, pauseMs + dueMs));

@@ -3,8 +3,8 @@
  * notified of partitions, and send no probes for the page.
  *
  * A link is *cut* if bytes were sent in one sampling interval (step), and none arrived in that step or the next. Nodes
- * soon stop using a cut link, so its own recovery may go unseen. All cuts are therefore assumed to be healed as soon as
- * any cut link delivers a message again.
+ * soon stop using a cut link, so the counters may never show that it works again. All cuts are therefore assumed to be
+ * healed as soon as any cut link delivers a message again.
  */
 
 import type { NodeSample, SamplesByNode } from '../../samples/sample.ts';
@@ -24,7 +24,7 @@ export interface LinkStates {
 
 /**
  * Cut links are assumed to have healed after a period without lost messages. The period is this many sampling intervals
- * plus twice the time for which losses were seen. The second term allows for the nodes' retry backoff.
+ * plus twice the time for which losses were seen. The added time allows for the nodes' retry backoff.
  */
 const quietSteps = 6;
 
@@ -72,7 +72,7 @@ class Link {
   }
 
   /**
-   * Whether traffic on the link stopped with some sent bytes never received. The two nodes do not sample at exactly the
+   * Whether traffic on the link stopped before all sent bytes had arrived. The two nodes do not sample at exactly the
    * same time, so the bytes are compared four times, starting from each of the last four intervals. Every comparison
    * must show missing bytes.
    */

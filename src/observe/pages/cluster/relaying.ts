@@ -20,8 +20,8 @@ export function withRelaying(history: ClusterHistory): ClusterHistory {
         ({ atMs, role }) =>
           role === 'leader' && fromMs + sampleIntervalMs <= atMs && atMs < toMs - sampleIntervalMs,
       );
-      // Look for the commit of an entry appended during the partition. Older entries may have been replicated before
-      // it.
+      // Look for the commit of an entry that was appended during the partition. Older entries prove nothing, because
+      // they may have been replicated before the partition began.
       const proof = first && later.find(({ commitIndex }) => commitIndex > first.lastIndex);
       if (proof === undefined) return [];
       const text = `${node} commits without two-way links to a majority, because other nodes relay its messages. Relaying is not part of Raft.`;

@@ -64,7 +64,7 @@ export class SampleFeed {
 
   async #fetchSamples(base: string): Promise<void> {
     const after = [...this.#samples.values()].map((nodeSamples) => nodeSamples.at(-1)?.atMs ?? 0);
-    // The first request gets a longer timeout: its response is large, and no other node is known to fail over to.
+    // The first request gets a longer timeout: its response is large, and the page knows no other node to try yet.
     const signal = AbortSignal.timeout(this.#head === null ? 10 * timeoutMs : timeoutMs);
     const response = await fetch(`${base}cluster?after=${after}`, { signal, cache: 'no-store' });
     const [first = '', ...lines] = (await response.text()).split('\n');

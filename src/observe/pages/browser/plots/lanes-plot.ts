@@ -1,4 +1,4 @@
-/** A lane for each node: its role and term, and when it was down, paused or isolated. */
+/** Draws one timeline row (a lane) per node: its role and term, and when it was down, paused or isolated. */
 
 import { type Fault, faultLabel, type NodeLane } from '../../timeline.ts';
 import { type Brush, left } from './brush.ts';

@@ -5,7 +5,7 @@
 
 import type { Script } from 'node:vm';
 
-// Use `getBuiltinModule`, because an `import` would also load the exports that these modules normally load on demand.
+// Use `getBuiltinModule`, because an `import` would force these modules to load all their lazily loaded exports.
 const { readFileSync, writeFileSync } = process.getBuiltinModule('node:fs');
 const { fileURLToPath } = process.getBuiltinModule('node:url');
 const vm = process.getBuiltinModule('node:vm');

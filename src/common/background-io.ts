@@ -45,7 +45,7 @@ export class BackgroundIo {
   readonly #timers: Timers;
   readonly #cells: BigUint64Array;
   readonly #threadTag: bigint;
-  /** The calls that wait for a slot, oldest first. */
+  /** The calls that are waiting for a thread pool slot, oldest first. */
   readonly #waiting = new Set<{ readonly lane: Lane; readonly begin: (slot: number) => void }>();
   #cancelPoll = (): void => {};
   #isYielding = false;
@@ -126,8 +126,8 @@ export class BackgroundIo {
       (it) => Atomics.compareExchange(this.#cells, it, 0n, cellValue) === 0n,
     );
     if (slot === undefined) return null;
-    // A lane with an ID may hold only one slot. Check this after claiming the slot, so that two racing threads cannot
-    // both succeed.
+    // A lane (queue) with a non-zero ID may hold only one slot. Check this after claiming the slot, so that two racing
+    // threads cannot both succeed.
     if (this.heldBy(lane) <= 1) return slot;
     Atomics.store(this.#cells, slot, 0n);
     return null;

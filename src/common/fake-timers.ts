@@ -133,7 +133,7 @@ export function fakeTimers(): FakeTimers | null {
 
 /**
  * Schedules `action` to run exactly once. If `schedule` is faked, the action is queued on both the fake and the real
- * function, and the first to fire runs it. The fake is included because a test may advance its clock synchronously.
+ * function, and the first to fire runs it. The fake is needed because a test may advance the fake clock synchronously.
  */
 export function scheduleOnce(
   schedule: Schedule,

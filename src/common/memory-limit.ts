@@ -4,7 +4,10 @@ import { readFileSync } from 'node:fs';
 import { totalmem } from 'node:os';
 import { posix } from 'node:path';
 
-/** The machine's memory or the limit of the process's own cgroup, in bytes. V8 sizes its heap from it. */
+/**
+ * The lower of the machine's memory and the limit of the process's own cgroup, in bytes. V8 derives its heap size from
+ * this value.
+ */
 export const ownMemoryLimit = (): number =>
   Math.min(totalmem(), process.constrainedMemory() || Number.POSITIVE_INFINITY);
 

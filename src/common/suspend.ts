@@ -11,7 +11,10 @@ import { after } from './timers.ts';
 /** The resolution of the uptime on Linux. */
 const minJumpMs = 10;
 
-/** The offsets of the wall clock (latest reading) and the system uptime (first reading) from the monotonic clock. */
+/**
+ * How far two clocks were ahead of the monotonic clock: the wall clock at its latest reading, and the system uptime at
+ * its first reading.
+ */
 let lastDateLeadMs = Number.NEGATIVE_INFINITY;
 let firstUptimeLeadMs: number | undefined;
 let totalMs = 0;

@@ -76,7 +76,10 @@ export function systemCodeOf(error: unknown): string | null {
   return missingCodeOf(error) ?? systemErrorOf(error)?.code ?? null;
 }
 
-/** Replaces "Unknown system error -122" and the like in the message or stack of `error` by the errno's name. */
+/**
+ * In `text`, which is the message or stack of `error`, replaces a phrase such as "Unknown system error -122" with the
+ * name of the errno.
+ */
 export function withErrnoName(text: string, error: unknown): string {
   const code = missingCodeOf(error);
   if (code === null) return text;

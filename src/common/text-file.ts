@@ -147,7 +147,10 @@ function firstNonUtf8Line(bytes: Buffer): number {
 
 type Encoding = 'utf-8' | 'utf-16le' | 'utf-16be';
 
-/** Detects the text encoding from the byte order mark, or else from the zero bytes that ASCII has in UTF-16. */
+/**
+ * Detects the text encoding from the byte order mark. Without one, detects UTF-16 by the zero byte in each ASCII
+ * character.
+ */
 function encodingOf(bytes: Buffer): Encoding {
   const [first = 1, second = 1, third = 1, fourth = 1] = bytes;
   if (first === 0xff && second === 0xfe) return 'utf-16le';

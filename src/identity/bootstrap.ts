@@ -61,8 +61,9 @@ export function nextPledge(
 }
 
 /**
- * Whether the pledged proposal no longer exists. A wiped proposer may already have created the cluster, so its proposal
- * counts as withdrawn only if all initial members are connected and none belongs to a cluster.
+ * Whether the proposal that this node voted for (`pledge`) no longer exists. A proposer may have created the cluster
+ * before its directory was wiped. So if the proposer is missing, its proposal counts as withdrawn only when all initial
+ * members are connected and none belongs to a cluster.
  */
 function isWithdrawn(
   pledge: Pledge,

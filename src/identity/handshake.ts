@@ -20,7 +20,7 @@ export type Contents = 'empty' | 'restored' | 'unidentified';
 export interface FileHealth {
   /** Describes the corruption that the node has found in its files. */
   readonly damage: string | null;
-  /** Whether reading a file from the node's disk fails. Versions before 0.5.0 do not report this, so it is false. */
+  /** Whether the node fails to read a file from its disk. Always false if the sender is older than version 0.5.0. */
   readonly isUnreadable: boolean;
   /**
    * The current voters, sent for the benefit of a corrupt peer that cannot read the membership from its own log. Empty

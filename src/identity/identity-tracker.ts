@@ -85,7 +85,10 @@ export class IdentityTracker {
   /** The term and last index on disk, used until the Raft core has started. */
   readonly #stored: Position;
   readonly #joiner: ClusterJoiner;
-  /** The commit position when this directory took over a previously used name; null if the name was new. */
+  /**
+   * The position of the last committed entry at the time when this node's data directory took over the name of a
+   * removed member. Null if the name was new.
+   */
   #takeover: Position | null = null;
   /** The in-memory state, which may be newer than cluster.json. */
   state: GuardState;

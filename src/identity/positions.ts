@@ -58,7 +58,7 @@ export function durablePosition({
   };
 }
 
-/** Adds the commit index to the record. A leader also adds its term and its followers' match indices. */
+/** Adds the commit index to the cluster record. A leader also adds its term and its followers' match indices. */
 export function withProgress(record: ClusterRecord, core: RaftView, run: string): ClusterRecord {
   const { role, currentTerm: term, commitIndex } = core;
   if (role.kind !== 'leader')

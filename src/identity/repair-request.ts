@@ -64,8 +64,8 @@ export interface RepairRequestOptions {
 const tickMs = 250;
 
 /**
- * A request times out when no member has been verifying its files for this many milliseconds. The node should then try
- * to start again, because the disk failure may have been transient and may have affected all members.
+ * A repair request times out after this many milliseconds in which no member was verifying its own files. The node
+ * should then try to start again, because the disk failure may have been transient and may have affected all members.
  */
 const idleTimeoutMs = 30_000;
 
@@ -169,8 +169,8 @@ export class RepairRequest implements Gate {
   }
 
   /**
-   * Returns the cluster record that a peer has reported, if the IDs still readable on this node's disk prove that both
-   * are in the same cluster; otherwise null.
+   * Returns the cluster record that a peer has reported, if the IDs still readable on this node's disk prove that this
+   * node belongs to the peer's cluster. Otherwise returns null.
    */
   #ownCluster(reported: ClusterRecord | null): ClusterRecord | null {
     const { cluster, directory } = this.#handshake;

@@ -60,8 +60,8 @@ interface EndpointResponse {
 
 /**
  * How long to keep waiting for the other members after the first one has responded, as a fraction of the command
- * timeout (2 s by default). A member can be this slow because it waits up to a second for its peers, and may first have
- * to verify a password.
+ * timeout. With the default timeout, the wait is 2 s. A member can be this slow because it waits up to a second for its
+ * peers, and may first have to verify a password.
  */
 const graceFraction = 0.4;
 

@@ -18,9 +18,7 @@ export function samplePath(folder: string, node: string): string {
   return join(folder, `${fileName(node)}.jsonl`);
 }
 
-/**
- * Appends samples to a file, and never throws. After a failure, the node logs it once and continues without samples.
- */
+/** Appends samples to a file, and never throws. The first failure is logged, and the node continues without samples. */
 export class SampleFile {
   #state: State = { kind: 'waiting', lines: [] };
 

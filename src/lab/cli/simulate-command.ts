@@ -98,7 +98,7 @@ export async function simulateCommand(args: readonly string[]): Promise<number> 
   if (flags.from === flags.to) summary.add(await runOne(flags));
   else {
     const onResult = (result: SeedResult): void => summary.add(result);
-    // After a signal, the running seeds finish and no new ones start.
+    // After SIGINT or SIGTERM, the simulations in progress finish, and no new ones start.
     await interruptible(
       () => {},
       (interrupt) => soak({ ...flags, onResult, interrupt }),

@@ -9,9 +9,9 @@ const nemesis = 'nemesis';
 const numeral = /^[+-]?\d+(\.\d+)?$/;
 
 /**
- * Numbers the clients of one history. Jepsen numbers them itself. If other recorders give names,
- * or omit the process because there is only one, clients are numbered in order of appearance. A
- * history with both names and numbers is refused, because they could not be told apart.
+ * Assigns a number to each client in a history. Jepsen's histories already have numbers. Other tools may record names,
+ * or omit the process if there is only one; such clients are numbered in order of appearance. A history with both names
+ * and numbers is rejected, because an assigned number could collide with a recorded one.
  */
 export class Clients {
   readonly #names = new Map<string, number>();
@@ -47,8 +47,7 @@ export class Clients {
    * nemesis, or any other named process that has only `info` events.
    *
    * @param process a number, possibly in quotes, or a name; null when the event has none
-   * @throws MalformedHistory when a number is not valid for a process, or only some events have
-   *   numbers
+   * @throws MalformedHistory if a process number is invalid, or if only some events have a numeric process
    */
   numberOf(process: string | null, isInfo: boolean, line: number): number | undefined {
     if (process !== null && numeral.test(process)) {

@@ -28,8 +28,8 @@ export interface CounterHistory {
 }
 
 /**
- * A read at the end of the test whose value is not the sum of the acknowledged adds plus some of the indeterminate
- * ones.
+ * A final read with an impossible value: no subset of the indeterminate adds, together with all acknowledged adds, sums
+ * to that value.
  */
 export interface WrongSum {
   readonly read: CounterRead;

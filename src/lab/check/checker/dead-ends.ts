@@ -66,7 +66,7 @@ export function deadEndsOf(
       stuck,
     });
   };
-  /** Whether an order ends in an indeterminate operation. If so, only the order without it is reported. */
+  /** Whether an order ends in an indeterminate operation. If so, it is reported only without that operation. */
   const endsInPending = (order: readonly Step[]): boolean => {
     const last = order.at(-1);
     return last !== undefined && isPending(last);

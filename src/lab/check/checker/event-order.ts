@@ -30,7 +30,7 @@ const never: Moment = { line: 0, time: Number.NEGATIVE_INFINITY };
  */
 export class EventOrder {
   #lastIndex = Number.NEGATIVE_INFINITY;
-  /** The latest invocation event of any operation that has completed. */
+  /** The latest invocation among the operations that have completed. */
   #latest = never;
   /** For each client, its most recent event, and the value of `#latest` when it invoked its most recent operation. */
   readonly #clients = new Map<number, { readonly last: Moment; readonly before: Moment }>();

@@ -199,8 +199,8 @@ export class Exploration {
   }
 
   /**
-   * Appends a write to the linearization. This also satisfies all other in-flight writes, which can be placed just
-   * before it.
+   * Appends a write to the linearization. The other in-flight writes then count as linearized (`done`), because they
+   * can be placed just before this write.
    */
   private appendWrite(before: Configuration, write: InFlightStep): Configuration {
     const { state, done, spent, cost, idle, trail } = this.applyStep(before, write, unbounded);
@@ -239,8 +239,9 @@ export class Exploration {
   }
 
   /**
-   * Merges register values that are mutually reachable when indeterminate operations may be reused. Such values are
-   * equivalent, so every operation that any of them satisfies is marked done, as are all in-flight writes.
+   * Merges register values that can be reached from one another by reusing indeterminate operations. Such values are
+   * equivalent. So all in-flight writes are marked done, as is every operation that is consistent with one of the
+   * values.
    */
   private collapseLoop(it: Configuration): Configuration {
     if (!this.searchLimits.reusePending) return it;

@@ -97,8 +97,8 @@ export interface SetFindings {
   readonly duplicated: readonly DuplicatedElement[];
   readonly disputed: readonly DisputedElement[];
   /**
-   * For each element that became visible, how long after its acknowledgement or first read it was still missing from
-   * reads. Sorted.
+   * The stable latency of each element that became visible, in ascending order. It runs from when the element was first
+   * acknowledged or read to the start of the last read that lacked it, and is 0 if no later read lacked it.
    */
   readonly visibleAfterMs: readonly number[];
 }

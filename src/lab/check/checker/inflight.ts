@@ -91,8 +91,8 @@ export class InFlight {
   }
 
   /**
-   * Rounds the history position `rank` down to just after the last earlier invocation of an in-flight operation, or to
-   * 0 if there is none. This makes equivalent search states compare as equal.
+   * Returns the position just after the last invocation of an in-flight operation before history position `rank`, or 0
+   * if there is none. Rounding `rank` down in this way makes equivalent search states compare as equal.
    */
   normalizeRank(rank: number): number {
     let min = 0;
@@ -109,7 +109,7 @@ export class InFlight {
    */
   leadingTo(goals: readonly State[]): ReadonlySet<State> {
     const states = new Set(goals);
-    // A set that grows while it is iterated over has its new members visited too.
+    // Iterating over a Set also visits the elements that are added during the loop.
     for (const state of states) {
       for (const { step, result } of this.cas) {
         if (result === state && step.sees !== 'any') for (const it of step.sees) states.add(it);
@@ -126,8 +126,8 @@ export class InFlight {
   }
 
   /**
-   * Returns the register values that can be reached from `state`, and lead back to it, by repeating indeterminate
-   * operations.
+   * Returns the register values on a cycle through `state`: indeterminate operations, if they may be reused, can turn
+   * `state` into each of these values and back.
    */
   loop(state: State): ReadonlySet<State> {
     const writes = [...this.writes].filter(hasPending);

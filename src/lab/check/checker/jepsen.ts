@@ -27,10 +27,10 @@ interface Op extends Omit<HistoryEvent, 'key' | 'value'> {
  *
  *     {:process 0, :type :invoke, :f :write, :value [3 1], :time 1234, :index 0}
  *
- * Maps may be tagged as records. Events of `:nemesis` are skipped. Events may have a `:key`. If
- * none does, and the value of every event is a pair, and the second half of every cas too, then
- * values are Jepsen's independent tuples `[key value]`; otherwise the history is of a single register
- * without a key. Values are compared exactly, as Clojure compares them.
+ * Maps may be tagged as records. Events of `:nemesis` are skipped. Events may have a `:key`. If none does, the values
+ * are read as Jepsen's independent tuples `[key value]`, provided that every invocation fits that form (for a cas,
+ * `[key [from to]]`). Otherwise the history describes a single register without a key. Values are compared exactly, as
+ * Clojure compares them.
  *
  * @throws MalformedHistory on anything else, naming the line.
  */

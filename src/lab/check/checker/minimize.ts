@@ -242,8 +242,8 @@ function isObserved(it: Operation, rest: readonly Operation[]): boolean {
 }
 
 /**
- * Returns the operations that a completed operation may depend on, directly or through indeterminate ones. No completed
- * operation can observe the remaining indeterminate operations, so those can be removed.
+ * Returns the updates whose values a completed operation may have observed, directly or through a chain of
+ * indeterminate operations. Any other indeterminate operation is unobserved, and can be removed.
  */
 function relevantUpdates(operations: readonly Operation[]): ReadonlySet<Operation> {
   const found = new Set<Operation>();

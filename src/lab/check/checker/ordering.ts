@@ -101,8 +101,8 @@ class Replay {
   }
 
   /**
-   * Starts the epoch of a new write. In-flight writes that nothing observed are placed just before it, where they are
-   * overwritten.
+   * Starts a new epoch: a write and the operations that follow it, up to the next write. In-flight writes that no
+   * operation observed are placed just before the new write, which overwrites them.
    */
   private begin(rank: number): void {
     this.epochs.push([]);
@@ -120,7 +120,7 @@ class Replay {
     return epoch;
   }
 
-  /** Appends to `epoch` the not yet placed operations that can be linearized while the register holds `state`. */
+  /** Appends to `epoch` each unplaced operation that can be linearized while the register holds `state`. */
   private settle(epoch: Step[], state: State, before: number): void {
     for (const flight of this.waiting) {
       if (isPending(flight.step) || settledAmong([flight], state, before) === 0n) continue;

@@ -8,7 +8,7 @@ import { Walk } from './walk.ts';
 
 /** The parameters of one attempt to prove, from a window of the history, that an operation cannot be linearized. */
 export interface RefutationOptions {
-  /** How many completion events before the suspect operation's invocation the window starts. */
+  /** The window starts this many completion events (segments) before the invocation of the failing operation. */
   readonly segmentsBefore: number;
   /** Whether an indeterminate operation may take effect more than once. See `SearchLimits.reusePending`. */
   readonly reusePending: boolean;

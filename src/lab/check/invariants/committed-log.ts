@@ -34,7 +34,7 @@ export class CommittedLog {
     return this.#committed[index - 1]?.term === term;
   }
 
-  /** The last membership that is committed up to an index, or null for the initial membership. */
+  /** Returns the last committed membership entry at or before `index`, or null if the initial membership applies. */
   membershipAt(index: number): MembershipEntry | null {
     return this.#memberships.findLast((entry) => entry.index <= index) ?? null;
   }

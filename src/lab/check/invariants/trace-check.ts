@@ -48,8 +48,7 @@ export interface TraceCheckResult {
 /**
  * Replays and checks a trace in a single pass.
  *
- * @param hasAllNodes whether the trace has all nodes; if not, cores are only replayed, and no rule is
- *   checked
+ * @param hasAllNodes whether the trace includes every node. If not, the Raft cores are replayed, but no rule is checked
  * @throws TraceError when the trace cannot be read
  */
 export function checkTrace(
@@ -137,7 +136,7 @@ class TraceCheck {
     node: string,
     detail: string,
   ): void {
-    // The detail repeats the node and the rule; remove them.
+    // Strip the node and the rule from `detail`, because they have their own fields.
     this.#firstViolation ??= {
       detector,
       rule,

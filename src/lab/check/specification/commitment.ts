@@ -119,9 +119,9 @@ function maxCommitIndex(node: Node, input: InputView): number {
   const { message } = input;
   switch (message.kind) {
     case 'appendRequest':
-    // Divergence from the paper: heartbeats do not run the log consistency check. A follower therefore commits only
-    // entries that appends in this term have shown to match the leader's log. It commits the rest, up to the announced
-    // commit index, once they are matched too.
+    // Divergence from the paper: heartbeats do not run the log consistency check. A follower therefore commits an entry
+    // only after an append request in this term has shown that the entry matches the leader's log. The remaining
+    // entries, up to the announced commit index, are committed once they are known to match.
     case 'heartbeatRequest':
     case 'commitHint':
     case 'readIndexResponse':

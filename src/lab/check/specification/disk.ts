@@ -21,7 +21,7 @@ export class Disk {
   snapshot: SnapshotView | null;
   readonly log: Log;
   partialSnapshot: PartialSnapshot | null = null;
-  /** The term of the leader whose snapshot chunk is written next. */
+  /** The term of the leader that sent the next snapshot chunk to be written. */
   sourceTerm = 0;
   /** The index up to which the on-disk and in-memory logs are known to match. Caches the result of `agreesUpTo`. */
   #matchIndex = 0;

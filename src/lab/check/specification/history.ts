@@ -16,7 +16,7 @@ export class History {
   readonly #leaders = new Map<number, string>();
   /** For each term, the candidate that each voter has voted for. */
   readonly #votes = new Map<number, Map<string, string>>();
-  /** The fingerprint of each created entry, by term and index, which identify an entry. (5.3) */
+  /** The fingerprint of each entry that a leader has created, keyed by term and then by index. (Paper 5.3) */
   readonly #created = new Map<number, Map<number, number>>();
   /** The terms of the committed entries: `#committed[index]`. */
   readonly #committed: number[] = [0];
@@ -101,7 +101,7 @@ export class History {
     return this.#committed[index] ?? null;
   }
 
-  /** The last index that was committed in a term before this one. */
+  /** Returns the last index that was committed in a term before `term`. */
   committedBefore(term: number): number {
     return this.#committedIn.findLastIndex((committedIn) => committedIn < term);
   }

@@ -135,8 +135,8 @@ function recordReadIndexResponse(node: Node, { sequence, index }: ReadIndexRespo
 }
 
 /**
- * Confirms each read once a quorum has acknowledged a heartbeat round that began after it arrived. The follower that
- * requested the read index counts towards that quorum.
+ * Confirms each read once a quorum has acknowledged a heartbeat round that began after the read arrived. The follower
+ * that requested the read index counts towards that quorum.
  */
 export function confirmReads(node: Node): void {
   const { id, term, window } = node;

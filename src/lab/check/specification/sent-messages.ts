@@ -19,7 +19,7 @@ export class SentMessages {
    */
   #forgottenTerm = -1;
 
-  /** @param generationSize how many sent messages to remember at least; at most twice this number are kept */
+  /** @param generationSize the minimum number of sent messages to remember; at most twice as many are kept */
   constructor(generationSize: number = 1 << 19) {
     this.#generationSize = generationSize;
   }

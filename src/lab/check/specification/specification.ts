@@ -83,9 +83,9 @@ export interface SpecificationOptions {
 }
 
 /**
- * Checks all nodes of a cluster. Every method throws a SpecificationViolation when the transition
- * is not allowed. It needs about 100 bytes for each entry that was ever created, and less for
- * each of the last million messages.
+ * Checks all nodes of a cluster. Every method throws a SpecificationViolation when the transition is not allowed.
+ * Memory use is about 100 bytes for each log entry ever created, plus a smaller amount for each of the last million
+ * messages.
  */
 export class Specification {
   readonly #cluster: ClusterState;

@@ -175,7 +175,7 @@ function checkAgainstModel(
   timeline: Timeline,
   effect: number | undefined,
 ): string[] {
-  // A transaction that wrote nothing read the state at the revision in its response.
+  // For a read-only transaction, the revision in the response is the revision that was read.
   const expected = transact(request, timeline, effect ?? revision + 1);
   if ((effect !== undefined || expected.writes.length > 0) && effect !== revision) {
     const where = effect === undefined ? 'is lost' : `took effect in revision ${effect}`;

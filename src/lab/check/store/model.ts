@@ -102,7 +102,10 @@ export function transact(request: TxnRequest, timeline: Timeline, revision: numb
   const pairs = new Map(before.map((pair) => [pair.key, pair]));
   const writes: Write[] = [];
   const executedOperations: RequestOp[] = [];
-  /** Creates a response header: with the previous revision before the first write, and the new revision after it. */
+  /**
+   * Creates a response header. It has the previous revision until the transaction's first write, and the new revision
+   * from then on.
+   */
   const header = () => responseHeader.create({ revision: revision - (writes.length > 0 ? 0 : 1) });
   /** Returns the current key-value pairs in key order, including the transaction's earlier writes. */
   const state = (): Pair[] => [...pairs.values()].sort((a, b) => (a.key < b.key ? -1 : 1));

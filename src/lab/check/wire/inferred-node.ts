@@ -45,7 +45,8 @@ export class InferredNode {
   #pending: RecordedMessage[] = [];
   #lastActiveMs = 0;
   /**
-   * Whether the last recorded state only advanced the log or commit index, so that the next such state may replace it.
+   * Whether the last item of `states` records only an advance of the log or the commit index. If so, the next such
+   * advance may replace that item.
    */
   #canCoalesce = false;
   /**
@@ -138,8 +139,8 @@ export class InferredNode {
   }
 
   /**
-   * Decides whether the node's log survived a restart. `lastIndex` is the log index in the node's first message that
-   * reveals one after the restart. If it is 0, the log counts as lost.
+   * Decides whether the node's log survived a restart. `lastIndex` is the first log index that the node's messages
+   * reveal after the restart. If that index is 0, the log counts as lost.
    */
   #verifyPersistence(lastIndex: number): void {
     if (this.#persistence === 'unverified') this.#persistence = lastIndex > 0 ? 'intact' : 'lost';

@@ -9,7 +9,7 @@ import type { AppendEntries, LogPosition } from './message-accessors.ts';
 /** The end of an empty log. */
 export const root: LogPosition = { index: 0, term: 0 };
 
-/** The maximum number of terms in a reconstructed log. Older terms are omitted. */
+/** The maximum number of runs (ranges of entries with one term) in a reconstructed log. Older runs are omitted. */
 const maxRuns = 8;
 
 export class LogTree {

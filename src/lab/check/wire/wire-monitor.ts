@@ -1,8 +1,8 @@
 /**
  * Applies the course's message checks to a run of any node program, and infers the nodes' states.
  *
- * Unlike the grader, it cannot assume that the program uses the course's wire format, starts empty, or has a disk. The
- * checks end as soon as one of these assumptions fails, so that a correct Raft is never blamed.
+ * Unlike the course's grader, this monitor cannot be sure that the program uses the course's wire format, starts empty,
+ * and has a disk. It stops checking as soon as one of these proves false, so that it never blames a correct Raft.
  */
 
 import { InferredNode, type Overwrite } from './inferred-node.ts';

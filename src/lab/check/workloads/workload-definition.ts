@@ -100,7 +100,7 @@ export interface WorkloadDefinition {
   readonly claim: (context: Pick<CheckContext, 'consistencyModels'>) => string;
   /** The word for a valid run in the report; default: "valid". */
   readonly validWord?: string;
-  /** Whether a node may respond without a quorum under these models. Omitted if it never may. */
+  /** Whether these consistency models let a node respond without a quorum. Omitted if a quorum is always required. */
   readonly answersAlone?: (consistencyModels: readonly string[]) => AnswersAlone;
   /**
    * Whether Maelstrom's clients stay in the network after an operation with an unknown outcome, and

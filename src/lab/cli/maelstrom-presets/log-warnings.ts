@@ -1,8 +1,7 @@
 /**
- * Finds warnings about nodes in Maelstrom's log. When a node prints a line that is not a message,
- * Maelstrom ignores the node for the rest of the run. It only logs a warning, and the verdict may
- * still be valid, so the warning must be shown. Other warnings of Jepsen and the JVM are listed
- * separately.
+ * Finds warnings about nodes in Maelstrom's log. When a node prints a line that is not a message, Maelstrom logs a
+ * warning and ignores the node for the rest of the run. The verdict may still be valid, so the warning must be shown.
+ * Other warnings from Jepsen and the JVM are listed separately.
  */
 
 import { abbreviate } from './abbreviate.ts';
@@ -59,7 +58,7 @@ export class LogReader {
   #entry: Entry | null = null;
   /** Whether the test is shutting down. During shutdown, messages to a stopped client or node are expected. */
   #isShuttingDown = false;
-  /** Warnings about missing recipients since the last operation. They are harmless if the run has ended. */
+  /** The missing-recipient warnings logged since the last client operation. They are harmless if the run has ended. */
   readonly #unclassified: Entry[] = [];
   /** Nodes that the nemesis has killed. Their last output line may be truncated. */
   readonly #killed = new Set<string>();

@@ -30,7 +30,7 @@ export interface Results {
   readonly okFraction: number | null;
   /** The latency of operations that ended ok. */
   readonly latencyMs: { readonly median: number; readonly p99: number } | null;
-  /** For set workloads: the time from acknowledging an added element until the last read that still misses it. */
+  /** For set workloads: the time from an add's acknowledgement to the last read that lacked the added element. */
   readonly stableLatencyMs: { readonly median: number; readonly max: number } | null;
   /** Server-to-server messages per client operation. */
   readonly messagesPerOperation: number | null;

@@ -73,8 +73,8 @@ function bridge([first = '', ...others]: readonly string[]): Grudge {
 }
 
 /**
- * Arranges the nodes in a ring, so that each receives from a different majority: the window of neighbours centred on
- * it. With three nodes the window has two, so each node receives only from one neighbour, and reaches only the other.
+ * Arranges the nodes in a ring. Each node receives from a different majority, which consists of the node and its
+ * nearest neighbours. In a three-node cluster, each node receives only from one neighbour, and reaches only the other.
  */
 function smallRing(nodes: readonly string[]): Grudge {
   const majority = Math.floor(nodes.length / 2) + 1;

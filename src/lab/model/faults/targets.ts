@@ -26,7 +26,7 @@ function sizeOf(target: Target, nodeCount: number): number {
     case 'one':
       return 1;
     case 'minority':
-      // The largest minority. Clusters of one or two nodes have none; there it is one node.
+      // The largest minority. A cluster of one or two nodes has no minority, so choose one node.
       return Math.max(1, majority - 1);
     case 'majority':
       return majority;

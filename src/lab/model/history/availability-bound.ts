@@ -67,7 +67,7 @@ export interface AvailabilityBound {
   readonly missed: readonly MissedBurst[];
 }
 
-/** Consecutive unanswered requests to one node that an ideal protocol could have answered. */
+/** Consecutive requests to one node that went unanswered, although an ideal protocol could have answered them. */
 export interface MissedBurst {
   readonly node: string;
   /** The invocation times of the burst's first and last request, in whole milliseconds. */

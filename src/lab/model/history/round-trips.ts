@@ -101,9 +101,9 @@ export class RoundTrips {
   }
 
   /**
-   * The nodes that information from `from` can reach between the periods `first` and `last`, each with its earliest
-   * period. Messages may have any delay, including zero. Each hop requires, in this order, a running sender, a working
-   * link, and a running receiver.
+   * Returns the nodes that node `from` can reach during the fault periods `first` to `last`, each with the earliest
+   * period in which it is reached. Messages may have any delay, including zero. Each hop requires, in this order, a
+   * running sender, a working link, and a running receiver.
    */
   #reachableFrom(from: string, first: number, last: number): ReadonlyMap<string, number> {
     const reached = new Map<string, number>();

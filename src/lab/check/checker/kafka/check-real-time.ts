@@ -15,7 +15,7 @@
 import type { KafkaFindings } from './anomaly.ts';
 import { endOf, type KafkaOperation, type List, type Poll, type Send } from './operation.ts';
 
-/** The highest known offset of a key, and the operation that showed it. */
+/** The highest known offset of a key, and the index of the operation that revealed that offset. */
 interface KnownOffset {
   readonly offset: number;
   readonly operation: number;

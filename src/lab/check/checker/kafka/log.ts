@@ -51,7 +51,7 @@ export class KeyLog {
     );
   }
 
-  /** Messages with more than one offset, and the operations that first showed them. */
+  /** The messages seen at more than one offset. `offsets` maps each offset to the operation that first saw it. */
   get duplicates(): readonly {
     readonly message: string;
     readonly offsets: ReadonlyMap<number, number>;

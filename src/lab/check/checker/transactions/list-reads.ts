@@ -7,7 +7,7 @@
  * - garbage-read: an element that nobody appended;
  * - duplicate-elements: an element twice in one list;
  * - G1a: an element of a transaction that failed;
- * - G1b: a list ends with an element after which its transaction appended another to the same key.
+ * - G1b: a list ends with an intermediate element: its writer went on to append another element to the same key.
  */
 
 import type { Findings } from './anomaly.ts';

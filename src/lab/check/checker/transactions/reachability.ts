@@ -28,7 +28,7 @@ export function pathRuleOf(level: number, isOrdered: boolean): PathRule {
 /** The maximum number of source nodes per pass: one for each bit of a 32-bit integer. */
 export const maxSources = 32;
 
-/** The value in `#position` of a pair that is on the depth-first search path. */
+/** In `#position`, marks a (node, layer) pair that is on the current path of the depth-first search. */
 const onPath = -1;
 
 export class Reachability {

@@ -130,8 +130,8 @@ interface Chain {
 }
 
 /**
- * If a transaction read v and wrote w, orders every other successor of v after w. These edges count as rw, because the
- * transaction's read would have missed a write between v and w.
+ * If a transaction read version v and wrote w, every other version that follows v must also follow w. Returns these
+ * edges. They count as rw, because the transaction's read would have missed a write between v and w.
  */
 function nothingBetweenEdges(
   accesses: readonly Access[],
@@ -228,8 +228,9 @@ function precedenceOf({
 }
 
 /**
- * Returns the edge from the earlier transaction's last version to the later one's first version. Its label combines
- * `known` with the dependencies (ww, wr or rw) of the cycle that the opposite order would create.
+ * Returns the edge from the earlier transaction's last version to the later one's first version. The edge's label
+ * starts as the label `known`, and adds the dependencies (wr or rw) of the cycle that the opposite version order would
+ * create.
  */
 function edgeOf(
   { earlier, later }: AccessPair,

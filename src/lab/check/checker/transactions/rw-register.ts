@@ -83,8 +83,8 @@ export class RegisterHistory {
   }
 
   /**
-   * For each key, finds the pairs of transactions that both access it, where one read a write (to any key) of the
-   * other.
+   * For each key, finds the pairs of transactions that both access the key, and in which one transaction read a value
+   * that the other wrote. That value may belong to any key.
    */
   #readFrom(): ReadonlyMap<string, readonly AccessPair[]> {
     const byTransaction = new Map<number, Map<string, Access>>();

@@ -204,15 +204,15 @@ export class Cluster implements Processes {
   }
 
   /**
-   * Starts a new process for the node. As in Maelstrom, its output is read even if the old process was ignored after a
-   * bad line.
+   * Starts a new process for the node. As in Maelstrom, the new process's output is read even if the harness had been
+   * ignoring the old process for printing an invalid line.
    */
   async #restart(member: Member): Promise<void> {
     const { name, kills } = member;
     const { clock, network, onRestarted } = this.#options;
     const startedMs = clock.now();
     await member.process.ended;
-    // The node may have been killed, and even restarted, again while this waited for its exit.
+    // During the wait above, another fault may have killed the node again, and even restarted it.
     if (this.#isStopped || member.kills !== kills) return;
     member.process = this.#spawn(name);
     member.client = new Client(network, clock, `c${this.#nextRestartClient++}`);
@@ -220,8 +220,8 @@ export class Cluster implements Processes {
     await this.#initialize(member);
     if (this.#isStopped) return;
     if (member.kills === kills) onRestarted(name, clock.now() - startedMs);
-    // Deliver the messages that were held while the node was down. If it has been killed again, the network holds them
-    // again.
+    // Deliver the messages that were held while the node was down. If the node has been killed again meanwhile, the
+    // network continues to hold them.
     network.redeliver(heldMessages);
   }
 

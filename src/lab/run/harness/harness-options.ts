@@ -102,9 +102,9 @@ export function timeoutOf({
 }
 
 /**
- * Whether a client is replaced after an operation with an unknown outcome. A node that later replies to the old client
- * has all its further output ignored. This is disabled for kill and pause faults, which make even a correct node reply
- * late.
+ * Whether a client is replaced after an operation with an unknown outcome. If a node later replies to the old client,
+ * the harness ignores all further output of that node. Clients are not replaced in runs with kill or pause faults,
+ * because those faults make even a correct node reply late.
  */
 export function replacesClients({
   workload,

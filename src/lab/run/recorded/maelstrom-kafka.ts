@@ -1,8 +1,8 @@
 /**
  * Converts histories of Maelstrom's kafka workload to the harness's format. In Maelstrom, an operation is a list of one
- * step, `[[:send "k" 5]]`, and its result is `[[:send "k" [0 5]]]` or `[[:poll {"k" [[0 5]]}]]`. A poll has no offsets,
- * because each client continues from the offsets that it has reached. `assign` reads the committed offsets of keys, and
- * new keys start at 0.
+ * step, such as `[[:send "k" 5]]`. Results look like `[[:send "k" [0 5]]]` or `[[:poll {"k" [[0 5]]}]]`. A poll request
+ * names no offsets, because each client continues from the offsets that it has reached. An `assign` operation becomes a
+ * read of the keys' committed offsets. A client starts polling newly assigned keys at offset 0.
  */
 
 import { isJsonObject, type Json } from '../../../machine/json.ts';

@@ -1,7 +1,7 @@
 /**
  * Rebuilds the history of a Maelstrom run from `jepsen.log`. An interrupted run has no `history.edn`.
  *
- * A Jepsen worker logs an invocation before it sends the request, and a completion only after it has passed it to the
+ * A Jepsen worker logs an invocation before sending the request, and logs a completion only after reporting it to the
  * scheduler. Each logged interval therefore contains the real one. A consistency violation in the rebuilt history is
  * real, but operations that were sequential may appear concurrent, which can hide a violation.
  */

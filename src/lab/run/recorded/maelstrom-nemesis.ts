@@ -65,7 +65,10 @@ export class NemesisReader {
   }
 }
 
-/** Removes names from a set, and returns those that were in it. Jepsen starts and resumes even unaffected nodes. */
+/**
+ * Removes names from a set, and returns those that were in it. This filters Jepsen's start and resume events, which
+ * also list nodes that were not down or paused.
+ */
 function removeAll(set: Set<string>, names: readonly string[]): string[] {
   return names.filter((name) => set.delete(name));
 }

@@ -70,7 +70,7 @@ async function useCopy(
     await loseData(context, name, copy, timing);
 }
 
-/** Resolves a random time after a member has started to contact its peers. */
+/** Waits until a member has started to contact its peers, and then sleeps for a random time. */
 async function untilBootstrapping(context: FaultContext, name: string): Promise<void> {
   const file = join(context.members.dataDirOf(name), membersFile);
   await until(context.clock, () => existsSync(file), context.isStopped, pollIntervalMs);

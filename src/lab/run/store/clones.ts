@@ -5,9 +5,9 @@ import type { FaultContext, FaultTiming } from './fault-context.ts';
 import { WorstCaseRestart } from './worst-case-restart.ts';
 
 /**
- * Runs a second instance of a member from a stale copy of its data directory. The copy must be stale because other
- * faults may partition or stop the real member. An up-to-date copy could then legitimately replace it, as if the member
- * had moved.
+ * Runs a second instance of a member from a stale copy of its data directory. The copy must be stale, because an
+ * up-to-date clone could legitimately take over while another fault has partitioned or stopped the real member. To the
+ * cluster, that would look as if the member had moved.
  */
 export async function clone(context: FaultContext, timing: FaultTiming): Promise<void> {
   const copy = await takeStaleCopy(context, 'clone', timing.isOver);

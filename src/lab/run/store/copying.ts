@@ -47,14 +47,15 @@ export async function takeCopy(
   return copy && { name, incarnation, origin, ...copy };
 }
 
-/** Whether the member has not been replaced since this copy of its data directory was taken. */
+/** Whether this copy of a data directory is from the member's current incarnation. False after a replacement. */
 export const isCurrentIncarnation = (
   { members }: FaultContext,
   { name, incarnation }: MemberCopy,
 ): boolean => members.incarnationOf(name) === incarnation;
 
 /**
- * Whether all other members have persisted a log position for this member that is ahead of its copied data directory.
+ * Whether all other members can tell that the copy is stale. Each must have recorded on disk that the copied member's
+ * log has advanced beyond the copy.
  */
 export function isDetectablyStale(context: FaultContext, copy: MemberCopy): Promise<boolean> {
   const peerDirectories = context

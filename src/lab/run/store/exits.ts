@@ -25,8 +25,8 @@ export const isRejection = (line: string): boolean =>
   line.startsWith('{"level":"fatal",') && rejectionPatterns.some((reason) => reason.test(line));
 
 /**
- * Whether a data directory has recorded which cluster it belongs to. Until it has, a rejection from any cluster makes
- * its member exit.
+ * Whether a data directory records which cluster it belongs to. A member without that record exits if any cluster
+ * rejects it.
  */
 export function hasCluster(directory: string): boolean {
   const file = join(directory, stateFile);

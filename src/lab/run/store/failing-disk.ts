@@ -20,8 +20,8 @@ import { setLimit } from './limited-disk.ts';
 export type DiskState = 'works' | 'full' | 'failing' | 'stalled' | 'lost';
 
 /**
- * What a member reports to the test when a disk fault ends: whether a log write or fsync failed, in which case it must
- * exit.
+ * The report that a member sends to the test when a disk fault ends. It says whether a log write or fsync failed. If
+ * one did, the member must exit.
  */
 export interface DiskReport {
   readonly hasFailed: boolean;

@@ -48,15 +48,15 @@ export class FaultContext {
    */
   readonly dataLossPermits: Permits;
   /**
-   * Allows only one process at a time to run on a stale copy of a data directory. Two could not detect each other's
-   * staleness, and could form a majority.
+   * Allows only one process at a time to run on a stale copy of a data directory. Two such processes could form a
+   * majority, and neither would detect that the other is stale.
    */
   readonly staleCopyPermits: Permits;
   /** The members that have currently lost their data. */
   readonly membersWithoutData: Set<string> = new Set();
   /**
-   * The members that the foreign cluster dials, or that start with --rejoin. Both must never apply to the same member,
-   * because with an empty directory it could not tell which cluster to rejoin.
+   * The members that the foreign cluster is dialing, plus those that start with --rejoin. No member may be in both
+   * groups, because a member with an empty directory could not tell which of the two clusters to rejoin.
    */
   readonly ambiguousMembers: Set<string> = new Set();
   readonly injected: InjectedFault[] = [];

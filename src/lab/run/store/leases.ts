@@ -94,8 +94,8 @@ export class LeaseTest {
       const leftMs = (): number => Math.min(limit.leftMs, untilMs - this.#clock.now());
       for (let at = 0; at === 0 || leftMs() > renewalMs; at++) {
         await sleep(this.#clock, renewalMs);
-        // Renew the lease explicitly, to know a renewal time. The client library also renews it, but does not expose
-        // when.
+        // Renew the lease explicitly, so that the time of the renewal is known. The client library also renews the
+        // lease, but does not report when.
         await this.#renew(endpointAt(at), key, lease);
         if (at > 0) continue;
         const found = await leaseTimeToLive(endpointAt(at + 1), lease.id).catch(() => null);
@@ -242,7 +242,7 @@ export class LeaseTimes {
 /** Each poll adds at most this much to a lease's measured age, so that an outage adds very little. */
 const maxGapMs = 1000;
 
-/** How long a lease may still exist after its last renewal, in milliseconds. */
+/** The time after its last renewal by which a lease must have expired, in milliseconds. */
 const maxAgeMs = (ttlSeconds: number): number => 1500 * ttlSeconds + 8000;
 
 /**

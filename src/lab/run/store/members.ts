@@ -49,7 +49,7 @@ export class StoreMembers {
   readonly #mayExit = new Set<string>();
   /** Processes whose disk was full or failing at some time. */
   readonly #hadBadDisk = new WeakSet<ChildProcess>();
-  /** The members that are allowed to exit because the cluster rejects them. `#mayBeRejected` tracks their processes. */
+  /** The members whose exit is expected if the cluster rejects them. `#mayBeRejected` holds their processes. */
   readonly #allowedRejections = new Set<{
     readonly name: string;
     readonly when: 'always' | 'ifEmpty';
@@ -272,7 +272,8 @@ export class StoreMembers {
   }
 
   /**
-   * Allows a member to exit because the cluster rejects it. Returns a function that revokes this for later processes.
+   * Treats a member's exit as expected if the cluster has rejected that member. Returns a function that cancels this
+   * exemption for processes that start afterwards.
    *
    * @param when with `ifEmpty`, applies only to processes whose directory was not bound to a cluster at startup
    */

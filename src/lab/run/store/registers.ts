@@ -36,8 +36,8 @@ function initialWrites(calls: readonly Call[]): ClientEvent[] {
 /**
  * Returns the events in time order, assigned to processes so that each has one operation in flight at a time.
  *
- * @param isPlain omits what successful transactions read from keys that they also wrote. Violations that are detectable
- * without these reads have much smaller counterexamples
+ * @param isPlain if true, a successful transaction that reads and writes a key counts as a plain write of that key. Any
+ * violation that is still detectable then has a much smaller counterexample
  */
 export function registerEvents(calls: readonly Call[], isPlain = false): ClientEvent[] {
   const timePoints = calls.flatMap((call) => {
@@ -78,7 +78,7 @@ function operationsOf({ condition, reads, writes, answer }: Call, isPlain = fals
   const isOk = answer.kind === 'ok';
   const found = new Map<string, string | null>();
   if (isOk) for (const [at, key] of reads.entries()) found.set(key, answer.values[at] ?? null);
-  // A transaction can have written only if its comparison held, so assume that it did even when there is no response.
+  // A transaction writes only if its comparison holds. So if there is no response, assume that the comparison held.
   if (condition !== null && (!isOk || answer.succeeded)) found.set(condition.key, condition.value);
   const written = isOk && !answer.succeeded ? [] : writes;
   const changes = written.map(({ key, value }): Operation => {

@@ -49,7 +49,7 @@ export class SmallDisks {
     const other = isTaken ? ', and another program uses the remaining space' : '';
     const recordEnd = context.recordFault('space', `clients fill ${disks}${other}`, []);
     let isLate = false;
-    // Limit the time spent filling the disks, because other faults may slow the writes so much that they would take the
+    // Limit the time spent filling the disks. Otherwise, if other faults slow down the writes, filling could take the
     // rest of the test.
     if (!context.isOnly('space')) {
       void pause()
@@ -63,8 +63,8 @@ export class SmallDisks {
     this.#limit(isTaken);
     await pause();
     const freeing = this.#free(compact);
-    // With other faults enabled, a lagging member may need space to catch up before keys can be deleted. So wait only a
-    // limited time before freeing the space that the simulated other program has taken.
+    // If other faults are enabled, deleting keys may be impossible until a lagging member has the space to catch up. So
+    // wait only a limited time for the deletion, and then release the space that another (simulated) program occupies.
     await (context.isOnly('space') ? freeing : Promise.race([freeing, pause()]));
     this.#limit(false);
     await freeing;
@@ -109,8 +109,8 @@ export class SmallDisks {
   }
 
   /**
-   * Writes until the store returns NOSPACE, or has accepted more than a small disk holds, which is allowed if only a
-   * minority has small disks. Returns a description of the outcome.
+   * Writes until the store returns NOSPACE, or has accepted more data than fits on a small disk. The latter is allowed
+   * if only a minority of the members has small disks. Returns a description of the outcome.
    */
   async #write(isOver: FaultTiming['isOver']): Promise<string> {
     const context = this.#context;

@@ -1,7 +1,7 @@
 /**
  * Decides whether the other members can detect that a copy of a member's data directory is stale. Each member persists
- * the latest log position that it knows for each peer. A copy that has reached that position cannot be detected, so
- * faults must not use it.
+ * the latest log position that it knows for each peer. If a copy's log reaches that position, the copy does not look
+ * stale, so the test must not use it to inject a fault.
  */
 
 import { readFile } from 'node:fs/promises';
@@ -37,7 +37,7 @@ export async function examineCopy(path: string): Promise<Copy | null> {
 }
 
 /**
- * Whether all other members' data directories record a later log position for the copied member than the copy has.
+ * Whether every other member has recorded on disk that the copied member's log has advanced beyond the copy.
  */
 export async function isOutdated(copy: Copy, peerDirectories: readonly string[]): Promise<boolean> {
   const hasLaterPosition = async (directory: string): Promise<boolean> => {

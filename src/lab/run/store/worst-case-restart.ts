@@ -1,6 +1,7 @@
 /**
  * The worst-case restart order for a member that loses data. While a minority is down, the other members acknowledge a
- * write, and then stop too. The affected member restarts first, and forms a majority with those that lack the write.
+ * write, and then stop too. The member that lost its data restarts before the others that stored the write, so it forms
+ * a majority with the members that missed the write.
  */
 
 import { shuffle } from '../../model/faults/targets.ts';

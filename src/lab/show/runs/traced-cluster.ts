@@ -132,7 +132,7 @@ export class TracedCluster {
     return this.#monitor.violations.map(({ evidence, ...violation }) =>
       narrateViolation({
         ...violation,
-        // Without an arrival time, a message in flight would be described as lost.
+        // Give in-flight messages an infinite arrival time, because a message without one is described as lost.
         evidence: [...new Set(evidence)].map((it) =>
           inFlight.has(it) ? { ...it, arrivesMs: Infinity } : it,
         ),

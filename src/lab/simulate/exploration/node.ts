@@ -82,7 +82,7 @@ function restart(
   });
   const core = {
     ...(abstractCore(raft.view) as AbstractCore),
-    // A real node picks this at random, so that each incarnation has a different number. (raft.ts)
+    // The first read sequence number must differ between incarnations. A real node picks it at random; see raft.ts.
     readSequence: 1000 * incarnation,
   };
   return { core, disk, writes: [], promised, incarnation };
@@ -155,8 +155,8 @@ class NodeRun {
   }
 
   /**
-   * Grants this node's pre-vote request on behalf of all peers. A peer that would have rejected the pre-vote still
-   * rejects the real vote request that follows.
+   * Grants this node's pre-vote request on behalf of all peers, without asking them. If a peer would have rejected the
+   * pre-vote, it still rejects the real vote request that follows.
    */
   #grantPreVotes(): void {
     const { nodes, voters } = this.#world;

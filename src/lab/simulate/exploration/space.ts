@@ -257,7 +257,7 @@ export class StateSpace {
     const isQuiet = events.length === 0 && readRequest === null && kind !== 'crash';
     if (isQuiet && before.number === changed.number) return history;
     const nodes = this.summariesOf(next);
-    // For a step without events, the next history depends only on the values in this key, so it can be cached.
+    // After a quiet step, the new `History` depends only on the values in this key, so the result can be cached.
     const key = isQuiet
       ? `${history}/${nodeIndex}/${before.number}/${nodes.map((it) => it.number).join()}`
       : '';

@@ -51,7 +51,7 @@ class Run {
   readonly #otherCluster: readonly Machine[];
   readonly #faults: FaultInjector;
   readonly #trace: string[] = [];
-  /** The position of each applied write: the number of earlier writes, and its immediate predecessor. */
+  /** The position of each applied write, given by the number of earlier writes and by the write just before it. */
   readonly #positions = new Map<string, string>();
   /** The acknowledged writes of each cluster, keyed by the cluster's address map. */
   readonly #acknowledged = new Map<ReadonlyMap<string, string>, string[]>();
@@ -83,7 +83,8 @@ class Run {
           this.#fail('an intact member is not treated as having lost data', reason.slice(2));
       },
       onHalted: ({ address }, reason) => {
-        // A reckless run may lose committed entries, and the Raft core halts if it detects that the leader lacks them.
+        // A reckless run (one with no limits on faults) may lose committed entries. A node is then expected to halt if
+        // it detects that the leader lacks them.
         if (this.#isReckless) this.#log(`  ${address} halts: ${reason.split('\n')[0]}`);
         else this.#fail('no node stops by itself', `${address}: ${reason}`);
       },

@@ -5,7 +5,7 @@ import type { Defect } from './machine.ts';
 import { crash, replace } from './operations.ts';
 import type { Server } from './server.ts';
 
-/** The largest snapshot interval, in entries, with which a run takes snapshots. Runs are too short for longer ones. */
+/** With a snapshot interval of more than this many entries, a run ends before any node takes a snapshot. */
 const maxReachedSnapshotEntries = 100;
 
 const explanationMatches = ({ node }: Server, text: RegExp): boolean =>
@@ -63,8 +63,8 @@ export async function snapshotLimit(cluster: Cluster): Promise<void> {
   }
   await cluster.start();
   await setDefect(cluster, null);
-  // The fix is removed again below. First wait until every node has a snapshot that covers the `setDefect` commands, so
-  // that a restart does not replay them and trigger the bug.
+  // Before reverting the servers to the buggy state machine, wait until every node has a snapshot that covers the
+  // `setDefect` commands. Otherwise a restart would replay those commands and trigger the bug again.
   const index = Math.max(...servers.map(({ node }) => node?.status().commitIndex ?? 0));
   await world.until('live', 'all nodes have a new snapshot', () =>
     servers.every(({ node }) => (node?.status().snapshotIndex ?? 0) >= index),

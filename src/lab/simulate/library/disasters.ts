@@ -69,7 +69,7 @@ async function startSuccessor(
   for (const { volume } of cluster.servers) {
     for (const [name, bytes] of files) volume.replace(join(backupFolder, name), bytes);
   }
-  // Start all new servers but one. A node of the old cluster may still run at that server's address.
+  // Start all new servers except one, whose address may still be used by a running node of the old cluster.
   const stale = world.rng.pick(old.servers);
   const early = cluster.shuffled().filter(({ id }) => id !== stale.id);
   if (world.rng.chance(0.5)) stale.start();

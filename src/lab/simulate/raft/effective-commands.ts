@@ -1,8 +1,8 @@
 /**
  * Finds the commands of a log that take effect after deduplication, using a simple model of client sessions that shares
- * no code with the real one. A command takes effect if its session exists, it is the first with its sequence number in
- * that session, and the number is not below the session's floor. The floor is the oldest sequence number that the
- * client still waits for, or higher once results were evicted.
+ * no code with the real implementation. A command takes effect if its session exists, and its sequence number is both
+ * new to that session and not below the session's floor. The floor is the oldest sequence number that the client is
+ * still waiting for. Evicting cached results can raise the floor further.
  */
 
 import type { SessionCommand } from '../../../machine/session-command.ts';

@@ -72,8 +72,8 @@ export class LogStoreModel<Command> {
   checkLoaded(loaded: StoredState<Command>): LoadCheckResult<Command> {
     const state = this.#acknowledged.copy();
     const parts: StoreWrite<Command>[] = [];
-    // Try each prefix of the unacknowledged writes. If none matches the loaded data, report the mismatch with the empty
-    // prefix, which is the most useful.
+    // Try each prefix of the unacknowledged writes. If none matches the loaded data, report how that data differs from
+    // the acknowledged writes alone, which is the most useful comparison.
     const first = this.#findMismatch(state, loaded);
     let problem = first;
     for (const part of this.#pending.flatMap(partsOf)) {

@@ -74,7 +74,7 @@ const faultRanges: { readonly [name in keyof Faults]-?: Range } = {
   looseSectors: chance,
   diskRoomBytes: integer(0),
   capacity: integer(0, 1_000_000),
-  // In a much longer overload, heartbeats alone would exceed the backlog limit.
+  // If an overload lasted much longer than this maximum, queued heartbeats alone would exceed the backlog limit.
   overloadMs: integer(0, 10_000),
   overloadCapacity: integer(0, 1_000_000),
   stallMs: integer(0, 60_000),

@@ -69,7 +69,7 @@ export function latencyOf({ faults }: Plan): Latency {
 /** The approximate number of `deferMs` delays that one request incurs when there are no faults. */
 const stepsPerRequest = 20;
 
-/** If entries are replicated one at a time, each entry queued ahead of a request delays it by this many `deferMs`. */
+/** The extra `deferMs` delays for each entry queued ahead of a request, if entries are replicated one at a time. */
 const stepsPerEntry = 7;
 
 /**

@@ -2,7 +2,7 @@
  * A fast model of a log store on a disk. Writes take time and may fail. A crash loses all unsynced writes, or a suffix
  * of them.
  *
- * Durable data is kept in a `MemoryStore`, called the medium. Lost writes never reach it.
+ * A `MemoryStore` (`#medium`) holds the durable data. Writes that are lost never reach that store.
  */
 
 import type {
@@ -137,7 +137,7 @@ export class SimulatedLogStore<Command> implements LogStore<Command> {
     this.#medium.compact(index);
   }
 
-  /** The next start of the node will find a corrupted disk. */
+  /** Marks the disk as corrupted. The node detects this when it next starts. */
   corrupt(): void {
     this.#isCorrupted = true;
   }

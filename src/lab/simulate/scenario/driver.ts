@@ -31,7 +31,7 @@ export type DiskWork = 'persist' | 'takeSnapshot' | 'readSnapshot';
 /** The core's `step` and `drain`, and its disk, network and state machine. */
 export interface DriverOptions<Command> extends Pick<Raft<Command>, 'step' | 'drain'> {
   readonly disk: DrivenDisk<Command>;
-  /** Whether this kind of disk operation completes immediately, or waits for a call to `sync`, `save` or `read`. */
+  /** Whether this kind of disk operation completes immediately. If not, it waits for `sync`, `save` or `read`. */
   isInstant(work: DiskWork): boolean;
   send(message: Message<Command>): void;
   /** Called with every effect except `send`, before the driver executes it. Apply and restore state here. */
@@ -97,7 +97,7 @@ export class Driver<Command> {
     step({ kind: 'persisted', token: write.token });
   }
 
-  /** Makes the oldest snapshot durable, or lets it fail. */
+  /** Makes the oldest pending snapshot durable. With `isFailing`, reports that saving it failed instead. */
   save(isFailing = false): void {
     const { disk, step } = this.#options;
     const taken = disk.saving.shift();

@@ -291,7 +291,7 @@ export class ScenarioNode {
     this.#machine.snapshotBytes = bytes;
   }
 
-  /** Completes the oldest pending snapshot, or lets it fail. */
+  /** Finishes saving the oldest pending snapshot. With `isFailing`, the save fails instead. */
   saveSnapshot(isFailing: boolean): void {
     const [taken] = this.#disk.saving;
     ensure(taken !== undefined, `${this.id} has no pending snapshot to save`);

@@ -1,11 +1,12 @@
 /**
  * The format of a scenario file.
  *
- * Comments (`#`) and commands start at the left margin. Indented lines are the trace of the
- * command above them, and an update replaces them. If the whole script is indented, as in a page
- * or an email, that indentation is ignored. The comments at the top have named fields: the rule that the
- * scenario shows, its source, and the functions that implement it. The rest of the first block of
- * comments is free text. A script that is only run does not need these fields.
+ * Comments (`#`) and commands start at the left margin. Indented lines are the trace of the command above them, and are
+ * overwritten when the file's traces are updated. If the whole script is indented, as on a web page or in an email,
+ * that indentation is ignored.
+ *
+ * The comments at the top have named fields: the rule that the scenario shows, the rule's source, and the functions
+ * that implement it. The rest of the first block of comments is free text. A script can be run without these fields.
  */
 
 import { ScriptError } from './script-error.ts';

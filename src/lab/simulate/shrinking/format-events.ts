@@ -32,7 +32,7 @@ export function formatEvents(events: readonly TraceEvent[], count: number): stri
   return `${lines.toReversed().join('\n')}\n`;
 }
 
-/** Whether the last two groups of `lines`, which is in reverse chronological order, are equal. */
+/** Whether `lines` ends with the same group of lines twice. The array is in reverse chronological order. */
 function isRepeated(lines: readonly string[]): boolean {
   const [later, earlier] = [
     lines.slice(-2 * alternatingLines, -alternatingLines),

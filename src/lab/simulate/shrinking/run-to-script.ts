@@ -248,7 +248,7 @@ class RunConverter {
     }
   }
 
-  /** Whether the node starts a disk operation at the instant of event `from` that does not complete in that instant. */
+  /** Whether the node starts a disk operation at the time of event `from`, and the operation completes only later. */
   #hasPendingDiskWork(name: string, from: number): boolean {
     const pendingWork = new Set<string>();
     const timeMs = this.#events[from]?.timeMs;

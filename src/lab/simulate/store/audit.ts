@@ -115,8 +115,8 @@ export class Audit {
   }
 
   /**
-   * Starts the initial member whose absence has kept the cluster at a low feature level. Before that, checks that write
-   * size estimates and recovery from a full disk also work at the low level.
+   * Starts the initial member that was kept down to hold the cluster at a low feature level. First checks that two
+   * things also work at that level: estimating the size of writes, and recovering from a full disk.
    */
   async #startHeldMember(): Promise<void> {
     const { machines } = this.#cluster;
@@ -474,7 +474,7 @@ export class Audit {
         `reported as corrupt: ${[...modelHistory.reportedCorrupt]}; expected only ${machine.name}`,
       );
     if (this.#context.plan.victims === 'none') return;
-    // A member that was added but never started keeps the feature level too low for this repair.
+    // If the spare member was added but never started, it keeps the cluster's feature level too low for this repair.
     if (!member.supports(commandKinds.renewal) && !machines.includes(spare)) {
       world.recordExemption('absentMember');
       this.#cluster.startSpare();

@@ -103,8 +103,8 @@ export class Client {
   }
 
   /**
-   * Makes an RPC, and merges its response messages into one. Calls `check` when the RPC ends, unless it may have failed
-   * for a reason that the model does not cover.
+   * Makes an RPC, and merges its response messages into one. Calls `check` when the RPC ends, except after an error
+   * whose cause may lie outside the model.
    */
   call<Response extends RpcResponse>(
     operation: Operation<Response>,

@@ -33,7 +33,7 @@ export class CorruptionInjector {
     return this.#context.plan.victims === 'any' && rng.chance(0.3);
   }
 
-  /** Whether to inject the next corruption now. True once waiting for repairs would not yield a better target. */
+  /** Whether to inject the next corruption now. False while it is worth waiting for a target to finish its repair. */
   get isDue(): boolean {
     const { victims } = this.#context.plan;
     const { machines } = this.#cluster;
@@ -119,8 +119,9 @@ export class CorruptionInjector {
   }
 
   /**
-   * Checks that an intact majority approved the repair. The other members verify their files after the corruption is
-   * reported, so each must have detected any earlier corruption of its own live data.
+   * Checks that an intact majority approved the repair of `machine`. The other members verify their own files after
+   * `machine` reports corruption. So a member whose live data was corrupted before that report must have noticed, and
+   * does not count as intact.
    */
   #checkRepair(machine: Machine): void {
     const { world } = this.#context;

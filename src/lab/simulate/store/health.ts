@@ -46,7 +46,7 @@ export class Health {
   }
 
   /**
-   * Returns a corruption that was injected at or before `sinceMs`, and that any later file verification must detect.
+   * Returns a corruption injected at or before `sinceMs` that the member is certain to detect if it verifies its files.
    */
   certainCorruption(sinceMs: number): FileCorruption | undefined {
     return this.#corruptions.find(({ atMs, isCertain }) => atMs <= sinceMs && isCertain());

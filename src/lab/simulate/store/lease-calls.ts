@@ -71,15 +71,15 @@ export class LeaseCalls {
       if (client.isRejectedLocally(operation, completed)) return;
       const ttl = reply.answer?.TTL;
       const wasGone = since.some(({ leases }) => !leases.has(id));
-      // Renewing an existing lease may fail if the lease is about to expire. It must not fail before a TTL that the
-      // store returned earlier has run out.
+      // Renewing an existing lease may fail if the lease is about to expire. But the renewal must succeed while a TTL
+      // from an earlier response is still running.
       const isGuaranteed = this.#guarantees.some(
         (each) =>
           each.id === id &&
           this.#existsThroughout(id, each.historyIndex, modelHistory.lastIndex) &&
           each.untilMs > world.clock.now(),
       );
-      // A long lease may be renewed with a reduced TTL, if the renewal is not yet committed to the log.
+      // Renewing a lease with a long TTL may return a shorter TTL if the renewal is not yet committed to the log.
       const minLongTtl = Math.floor(client.connection.process.thresholds.longLeaseMs / 1000);
       const isGranted = ({ leases }: State): boolean =>
         ttl === minLongTtl ? (leases.get(id) ?? 0) >= ttl : leases.get(id) === ttl;
@@ -96,8 +96,8 @@ export class LeaseCalls {
   }
 
   /**
-   * Handles a lease that ended while a successful renewal was in flight. It must not have expired before the renewed
-   * TTL ran out. The check is skipped if the same lease ID was granted again.
+   * Handles a lease that ended while a successful renewal was in flight. Checks that the lease did not expire within
+   * the renewed TTL, unless the same lease ID was granted again.
    */
   #checkLateRenewal(
     id: bigint,

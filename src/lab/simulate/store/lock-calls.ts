@@ -46,7 +46,7 @@ const findWrite = (
 ): HistoryEntry | undefined =>
   logged.find((it) => it.name === name && it.state.revision === reply.answer?.header?.revision);
 
-/** Whether the RPC failed for lack of a user because authentication was enabled while it was running. */
+/** Whether the RPC was rejected as anonymous because authentication was enabled while the RPC was in flight. */
 const wasAuthEnabledDuringCall = ({
   reply: { error },
   local,
@@ -55,7 +55,7 @@ const wasAuthEnabledDuringCall = ({
   isError(error, 'userEmpty') &&
   new Set(local.map(({ users }) => users.isEnabled)).size > 1;
 
-/** Whether a lease was granted during the call, and has a key that this client may not write. */
+/** Whether some lease granted during the call has an attached key that this client has no permission to write. */
 function isNewLeaseDenied(client: Client, key: string, since: readonly State[]): boolean {
   const putWith = (lease: bigint) =>
     transaction(kv.txnRequest.create({ success: [kv.requestOp.create(putOp(key, lease))] }));

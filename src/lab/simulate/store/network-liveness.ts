@@ -121,7 +121,7 @@ export class NetworkLivenessTest {
     await this.#withClients(others, 0, () => this.#catchUp(follower, hadBytes));
   }
 
-  /** Starts a member that has `hadBytes` of the log, and checks the time and traffic that it needs to catch up. */
+  /** Starts a member whose log already holds `hadBytes` bytes, and checks the time and traffic of its catch-up. */
   async #catchUp(machine: Machine, hadBytes: number): Promise<void> {
     const { world, modelHistory } = this.#context;
     const [startMs, bytesBefore] = [world.clock.now(), this.#cluster.bytesTo(machine)];

@@ -79,7 +79,7 @@ export const transferMs = (network: Network, bytes: number): number =>
 /** Whether members may decide to relay around this link, after a lost packet or a slow transfer of a large value. */
 const mayBeBypassed = ({ loss, bitsPerSecond }: Link): boolean => loss > 0 || bitsPerSecond <= 4e6;
 
-/** The time that a new relay route around the named link needs before it carries large messages. */
+/** The time needed to set up a relay route that bypasses the named link and can carry large messages. */
 export const relaySetupMs = ({ links }: Network, name: string): number =>
   mayBeBypassed(links.get(name) ?? perfectLink) ? timeoutsToConnect * slowLinkTimeoutMs : 0;
 
@@ -96,6 +96,6 @@ export const outageMs = (network: Network): number =>
   5 * Math.max(1000, network.electionMs, network.links.size > 0 ? slowLinkTimeoutMs : 0) +
   3 * responseLimitMs(network);
 
-/** How long after a fault has ended it may still break connections and cause elections. */
+/** The period after a fault ends in which its effects may still break connections and cause elections. */
 export const gracePeriodMs = (network: Network): number =>
   silenceMs + maxRetryMs + failoverMs(network);

@@ -54,15 +54,15 @@ export interface Write<Response extends RpcResponse = RpcResponse> extends Opera
    */
   readonly changes?: kv.TxnRequest;
   readonly revokes?: bigint;
-  /** Identifies the write in the log if the member re-encodes the request, which drops the simulator's `tagField`. */
+  /** Identifies the write in the log when `tagField` is missing, because the member has re-encoded the request. */
   readonly name?: string;
   /** Applies the write to the model. Returns the expected response. @throws RejectedError if an error is expected */
   apply(model: Model): Partial<Response>;
 }
 
 /**
- * An extra protobuf field that identifies a simulated request. No real request uses its field number, and it appears in
- * the log because requests are stored there verbatim.
+ * An extra protobuf field that identifies a simulated request. No real request uses this field number. The tag reaches
+ * the Raft log because requests are stored there verbatim.
  */
 export const tagField: MessageType<{ readonly tag: number }> = new MessageType({ tag: int(999) });
 

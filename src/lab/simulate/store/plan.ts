@@ -119,7 +119,7 @@ export interface Plan {
   /** The longest time between the starts of the initial members. */
   readonly spreadMs: number;
   readonly steps: readonly Step[];
-  /** Whether the final checks include a follower that misses a compaction while one of its watches is stalled. */
+  /** Whether to run stalled-watches.ts at the end, in which a follower with a stalled watch misses a compaction. */
   readonly strandsWatches: boolean;
   /** The number of writes whose actual disk usage the final checks compare with the member's estimate. */
   readonly sizeCheckedWrites: number;
@@ -195,10 +195,10 @@ export function drawPlan(seed: number): Plan {
     : randomRequestBytes;
   const comparesHashes = rng.chance(0.4);
   const hasUsers = rng.chance(0.2);
-  // Delay an initial member only in runs without corruption, because both faults together could cost the quorum.
+  // Start an initial member late only in runs without corruption. With both faults, the cluster could lose its quorum.
   const isLate = initialMembers >= 3 && victims === 'none' && rng.chance(hasSmallDisks ? 0.5 : 0.2);
   const largeValueBytes = isSlow ? rng.pick([100_000, 300_000, 900_000]) : 0;
-  // Sometimes limit the log to one large value, so that a follower that misses several needs a snapshot.
+  // Sometimes let the log hold only one large value. A follower that misses several such values then needs a snapshot.
   const shortLog = isSlow && rng.chance(0.5) ? { logBytes: largeValueBytes } : {};
   const planSeed = rng.seed();
   const thresholds = generateThresholds(rng, initialMembers + 1, {

@@ -80,8 +80,8 @@ export class RecoveryTest {
     for (const end of faultEnders) end();
     await this.#awaitReadiness();
     const [terms, leaders] = [elections.term - term, elections.electionsWon - electionsWon];
-    // Allow one extra leader change if members restart, and one if disk reads fail. In those cases, count leaders
-    // instead of terms, because an election on slow disks may take many terms.
+    // Allow an extra leader change if members restart, and at least one more if disk reads fail. In those cases, count
+    // leaders instead of terms, because an election on slow disks may take many terms.
     const halts = machines.reduce((sum, { haltsAsLeader }) => sum + haltsAsLeader, 0);
     const forReads = kind === 'failing reads' ? Math.max(1, halts) : 0;
     if (forReads > 1) world.recordExemption('unreadableLeaders');

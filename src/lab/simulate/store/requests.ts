@@ -188,8 +188,8 @@ export class Requests {
   }
 
   /**
-   * Generates a transaction branch that reads, deletes and puts the same key. The deletions are open-ended, because
-   * etcd does not reject those as duplicate keys.
+   * Generates a transaction branch that reads, deletes and puts the same key. The deleted ranges have no upper bound,
+   * because etcd's duplicate key check ignores such ranges.
    */
   #sameKeyBranch(): Partial<kv.RequestOp>[] {
     const rng = this.#rng;

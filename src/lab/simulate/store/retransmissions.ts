@@ -9,7 +9,7 @@ import type { World } from './world.ts';
 /** Smaller payloads are ignored, because resending one takes less than 0.1 s on the slowest link. */
 const largeBytes = 10_000;
 
-/** For this long after a follower has dropped an entry, it may also reject later entries, which must then be resent. */
+/** A follower that drops an entry may also reject the entries that follow, so resending is allowed for this long. */
 const gapMs = 5000;
 
 export class RetransmissionCheck {

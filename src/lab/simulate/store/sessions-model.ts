@@ -4,7 +4,7 @@ import type { SessionCommand } from '../../../machine/session-command.ts';
 
 interface Session {
   readonly node: string;
-  /** Commands with a lower sequence number were abandoned, and no longer take effect. */
+  /** The lowest sequence number that can still take effect. Commands with a lower one were abandoned. */
   floor: number;
   readonly applied: Set<number>;
 }

@@ -11,8 +11,8 @@ import type { Client } from './client.ts';
 import { authStatus, type Write } from './operations.ts';
 
 /**
- * How long the store's garbage collector is paused before and after the measured write starts. The collector reserves
- * its own disk space, so its writes must not be counted.
+ * The store's garbage collector is paused from this long before the measured write starts until this long after. The
+ * collector reserves its own disk space, so its writes must not be counted.
  */
 const pauseMs = 100;
 

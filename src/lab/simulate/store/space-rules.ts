@@ -11,7 +11,7 @@ import type { World } from './world.ts';
 
 const pollIntervalMs = 50;
 
-/** A member may reject a write based on a free-space report up to this old. */
+/** The maximum age of the free-space report that a member may rely on when it rejects a write. */
 const maxReportAgeMs = 6000;
 
 /** An upper bound on the bytes needed to change these key-value pairs: six copies of each key, and one of its value. */
@@ -47,8 +47,8 @@ export function availableBytes({ volume, process, thresholds }: Machine): number
 }
 
 /**
- * Returns the mean manifest size per SSTable if any SSTable's boundary key is longer than 1/1000 of the disk (the limit
- * in docs/store/disk-space.md), and otherwise 0.
+ * Returns 0 unless some SSTable's first or last key is longer than 1/1000 of the disk's capacity (the limit in
+ * docs/store/disk-space.md). In that case, returns the manifest's size divided by the number of SSTables.
  */
 function longBoundsBytes({ volume }: Machine): number {
   try {
@@ -115,7 +115,7 @@ export class SpaceRules {
   }
 
   /**
-   * Checks that a NOSPACE error, which the quota does not explain, was justified.
+   * Checks that a lack of disk space justified a NOSPACE error. Called for errors that the quota does not explain.
    * @param states the states that the member may have had
    */
   checkRejection(name: string, write: RejectableWrite, states: readonly State[]): void {
@@ -146,7 +146,8 @@ export class SpaceRules {
   }
 
   /**
-   * Called when a member cannot write because even its reserved space is used up. Fails the run unless that is exempt.
+   * Called when a member cannot write because even its reserved space is used up. Fails the run unless an exemption
+   * applies (see exemptions.ts).
    */
   #checkWait(machine: Machine): void {
     const world = this.#world;

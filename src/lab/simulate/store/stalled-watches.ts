@@ -38,8 +38,8 @@ export async function checkStalledWatches(
   await writeAndCompact(reader);
   const reconnect = isolate();
   await writeAndCompact(writer);
-  // Wait long enough for the peer connections to break and drop their buffered data. Stay below 3 s, after which
-  // watches are cancelled.
+  // Wait long enough for the peer connections to break and drop their buffered data. The partition must last less than
+  // 3 s, or the watches would be cancelled.
   await world.sleep(2000);
   reconnect();
   const { error } = await reader.read(range(rangeRequest.create({ key })));

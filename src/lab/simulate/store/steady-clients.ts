@@ -71,8 +71,8 @@ export class SteadyClients {
   }
 
   /**
-   * Repeats a put, a watch check and a read until `stop`. `loadMs` is extra time for requests that queue behind large
-   * values. It does not apply to reads on the leader.
+   * Repeats a put, a watch check and a read until `stop` is called. `loadMs` is extra time for requests that queue
+   * behind large values. Reads on the leader do not get this extra time.
    */
   keepWorking(loadMs: number, isLeader: boolean): void {
     const key = `small/${this.#name}`;
@@ -84,9 +84,9 @@ export class SteadyClients {
   }
 
   /**
-   * Grants a lease, and keeps renewing it in the background until `stop`. The time limit of a renewal is not extended
-   * when large values are in flight. Each renewal completes before the previous TTL runs out, so `LeaseCalls` fails the
-   * run if the lease expires.
+   * Grants a lease, and keeps renewing it in the background until `stop` is called. Renewals get no extra time when
+   * large values are in flight. Because each renewal completes before the previous TTL runs out, the lease must never
+   * expire. If it does, `LeaseCalls` fails the run.
    */
   async keepLease(leases: LeaseCalls, id: bigint, isLong: boolean): Promise<void> {
     const ttl = Math.max(2, Math.ceil((2 * this.#responseLimitMs) / 1000));

@@ -85,7 +85,10 @@ export const randomizedNames: readonly ThresholdName[] = (
 /** The thresholds that must be equal on all members of a cluster. */
 const shared: readonly ThresholdName[] = ['sentResultBytes', 'resultBytes', 'longLeaseMs'];
 
-/** Thresholds that use a separate random generator, so that they do not change the plans of existing test seeds. */
+/**
+ * The thresholds that protect a member from overload. Their values come from a separate random generator. Using the
+ * main one would shift all its later values, and so change the runs of the fixed seeds that tests rely on.
+ */
 const overloadNames: readonly ThresholdName[] = ['applyDelayMs', 'longReads', 'liveEvents'];
 
 /**
@@ -107,8 +110,8 @@ const defaultOnSlowNetworks: readonly ThresholdName[] = [
   'answersBytes',
   'revisionBytes',
   'leasesBytes',
-  // Lowering these limits would cause retransmissions: a follower drops entries that do not fit in its log, and
-  // forwards a command again if the result was too large to be sent.
+  // Lowering these limits would cause retransmissions. A follower drops entries that do not fit in its log. It also
+  // forwards a command again if the command's result was too large for the leader to send back.
   'logBytes',
   'sentResultBytes',
   // Small snapshot chunks would be too slow, because each chunk takes a round trip.

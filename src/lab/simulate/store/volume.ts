@@ -34,7 +34,7 @@ export class Volume {
   isTiny = false;
   /** When the volume last returned ENOSPC although it reported free space. */
   unexpectedEnospcMs: number = Number.NEGATIVE_INFINITY;
-  /** The time at which another (simulated) program stopped filling the volume. Infinity while it still does. */
+  /** When another (simulated) program stopped filling the volume, or Infinity if that program is still filling it. */
   filledUntilMs: number = Number.NEGATIVE_INFINITY;
   /** Whether `fill` simulates an exhausted disk quota, so that writes fail although free space is reported. */
   #isHidden = false;

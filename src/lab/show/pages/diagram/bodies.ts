@@ -22,8 +22,9 @@ interface OpenShape {
 }
 
 /**
- * Limits on the distinct field lists (shapes) per message type, which dynamic keys like node names can inflate. Beyond
- * `maxNestedShapes`, nested objects are no longer split into columns. Beyond `maxFlatShapes`, each body is stored as one value.
+ * Limits on the number of shapes (distinct field lists) per message type. That number can grow large if field names
+ * vary, as when node names are used as keys. Beyond `maxNestedShapes`, nested objects are no longer split into columns.
+ * Beyond `maxFlatShapes`, each body is stored as one value.
  */
 const maxNestedShapes = 16;
 const maxFlatShapes = 48;

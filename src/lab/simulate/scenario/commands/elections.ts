@@ -1,8 +1,8 @@
 /**
  * Shortcuts that make a node candidate or leader. They print only the outcome.
  *
- * Each command ticks the chosen voters until their contact with the current leader expires. It drops the vote requests
- * that those voters send meanwhile, and the candidate's vote requests to all other nodes.
+ * Each command ticks the chosen voters until they no longer count the current leader as recently heard from. Any vote
+ * requests that those voters send meanwhile are dropped. So are the candidate's vote requests to all other nodes.
  */
 
 import type { Message } from '../../../../raft/index.ts';

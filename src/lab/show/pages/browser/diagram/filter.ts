@@ -56,6 +56,7 @@ const blockSize = 64;
 
 /** Messages sorted by send time, indexed to find those in flight during a time range. */
 export class TimeIndex {
+  /** The indexed messages, as positions in `Messages`. */
   readonly members: Int32Array;
   readonly #messages: Messages;
   /** For each block of `blockSize` messages, the latest time at which one of them was received or lost. */

@@ -28,7 +28,7 @@ export function acquireBlock(): Buffer {
   return block;
 }
 
-/** Returns the block that contains these bytes to the pool, if there is one. It must not be used afterwards. */
+/** If these bytes lie in a pooled block, returns that block to the pool. The block must not be used afterwards. */
 export function releaseBlock({ buffer }: Uint8Array): void {
   if (
     buffer.byteLength !== blockBytes ||

@@ -148,7 +148,7 @@ export class FileMonitor {
 
   /**
    * Publishes this node's file health. The peers are informed immediately, because this node may be about to approve a
-   * peer's repair on the assumption that its own files are intact. Its own recovery actions are deferred.
+   * peer's repair on the assumption that its own files are intact. This node's recovery runs later, in `#poll`.
    */
   #publishState(): void {
     const node = this.#node;

@@ -41,13 +41,13 @@ export interface ScrubOptions {
 }
 
 /**
- * After each read, a background scrub sleeps for the read's duration times this factor, so that it puts less load on a
- * slow host.
+ * After each step of `scrubStepBytes`, a background scrub sleeps for at least the step's duration times this factor, so
+ * that it puts less load on a slow host.
  */
 const stepPauseFactor = 9;
 
 /**
- * Caps the read duration from which the sleep after each read is computed. A read that takes longer has spent most of
+ * Caps the step duration that is multiplied by `stepPauseFactor`. A step that takes longer has probably spent most of
  * that time queued behind other work.
  */
 const maxStepMs = 20;

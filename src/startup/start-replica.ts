@@ -45,7 +45,7 @@ export interface StartOptions<Command, Query, Result>
   readonly mayLead?: () => boolean;
   /** Called once the peer connection is open. The caller must close it, even if startup fails later. */
   readonly onConnected?: (connection: ReplicaConnection<Command, Result>) => void;
-  /** The replica has stopped. */
+  /** Called when the replica has stopped. */
   readonly onStopped?: () => void;
 }
 

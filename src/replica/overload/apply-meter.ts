@@ -11,7 +11,10 @@ export class ApplyMeter {
   /** When each unfinished task was queued. Tasks finish in this order. */
   readonly #queuedMs = new Fifo<number>();
   #lastDelayMs = 0;
-  /** The time spent in the state machine since it last yielded to the event loop, minus the time spent elsewhere. */
+  /**
+   * How much of its time slice the state machine has used. Time in the state machine adds to this value, and time
+   * outside it is subtracted, down to 0. Yielding to the event loop resets it.
+   */
   #busyMs = 0;
   #markMs = 0;
   #lastResultMs = Number.NEGATIVE_INFINITY;

@@ -99,7 +99,7 @@ export class DeadlineQueue<Item extends QueuedRequest> {
   #backlog: Backlog | null = null;
   /**
    * When a request was last rejected as overloaded, and the longest timeout among recently rejected requests.
-   * Rejections of requests with much shorter timeouts do not update it.
+   * Rejecting a request with a much shorter timeout updates neither field.
    */
   #lastRejection = { atMs: Number.NEGATIVE_INFINITY, timeoutMs: 0 };
   #slowness = { checkedMs: Number.NEGATIVE_INFINITY, isSlow: false };

@@ -3,8 +3,8 @@
  * client has given up. Excess work is therefore queued before it reaches the log, where it can still be dropped.
  *
  * No fixed limit works, because a command may take microseconds or milliseconds to apply, and a long round trip needs
- * more work in flight. Like a delay-based TCP congestion window, the limit is recomputed from each completed request:
- * the cost that was in flight with it, scaled by the ratio of the target delay to the measured delay.
+ * more work in flight. Like a delay-based TCP congestion window, the limit is recomputed whenever a request completes:
+ * the total cost that was in flight with that request is scaled by the ratio of the target delay to the measured delay.
  */
 
 import type { MachineLoad } from '../observer.ts';
@@ -99,7 +99,7 @@ export class InFlightLimit {
       this.#hasShrunk = true;
       return;
     }
-    // Raise the limit only in proportion to the work that is actually in flight. A much higher limit would be unsafe,
+    // Raise the limit only if much of it is in use. A limit far above the work that is in flight would be unsafe,
     // because the next burst may contain slower commands.
     const grownLimit = Math.max(maxGrowth * inFlight, 2 * inFlight >= this.#limit ? bySpeed : 0);
     this.#limit = Math.max(this.#limit, Math.min(sustainable, grownLimit));

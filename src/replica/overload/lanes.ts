@@ -56,8 +56,8 @@ export class Lanes<Item extends QueuedRequest> {
   readonly all: readonly [small: Lane<Item>, medium: Lane<Item>, large: Lane<Item>];
 
   constructor(options: LaneOptions<Item>) {
-    // Start with low in-flight limits, of at most about 100 requests, because the state machine's speed is not known
-    // yet.
+    // The state machine's speed is not known yet, so each lane starts with a byte limit that admits at most about 100
+    // requests of its size class.
     this.all = [
       new Lane(options, 32 * kibibyte),
       new Lane(options, 2048 * kibibyte),

@@ -50,7 +50,7 @@ const timeoutFactorDecayResponses = 5000;
 /** The timeout used until the first round trip has been measured. */
 const initialTimeoutMs = 250;
 
-/** Messages larger than this are assumed to delay later ones, at a bandwidth of `slowestBytesPerMs`. */
+/** From this size on, a message is assumed to delay later messages by its transfer time at `slowestBytesPerMs`. */
 export const largeMessageBytes: number = 16 * 1024;
 const slowestBytesPerMs = 1000;
 

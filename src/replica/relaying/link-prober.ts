@@ -49,7 +49,7 @@ const pauseAfterHealthyMs = 500;
  */
 const recheckEveryMs = 500;
 
-/** Caps the exponent of the backoff between link probes under congestion. */
+/** The maximum count of overlapping link probes. This count determines the exponent of the backoff under congestion. */
 const maxOverlaps = 6;
 
 /** Caps the backoff, so that suspected peers are probed again promptly once an overload ends. */

@@ -158,7 +158,7 @@ export class RelayingTransport<Message extends Addressed, Payload> {
     if (isChecking) sendOver(peer.id, { ...packet, path: [] });
   }
 
-  /** Records how much was sent to a peer. Large messages delay those sent after them. */
+  /** Records the size of a message that was sent to a peer, because a large message delays those sent after it. */
   noteBytes(to: NodeId, bytes: number): void {
     if (bytes < largeMessageBytes) return;
     this.#peers.get(to)?.detector.recordBytesSent(bytes, this.#options.clock.now());

@@ -216,7 +216,7 @@ export class GrpcClient {
   }
 }
 
-/** @param status the last headers of the response */
+/** @param status the response's final header block, which is normally its trailers */
 function errorOf(status: Headers): GrpcError | null {
   const code = headerOf(status, 'grpc-status');
   if (code === '0') return null;

@@ -117,7 +117,7 @@ export class MessageStream {
       this.#parsePending();
   }
 
-  /** Calls `done` after the last message. */
+  /** Marks the end of the input. Calls `done` once the last message has been delivered. */
   end(done: () => void): void {
     if (this.#isInflating) this.#onEnd = done;
     else if (this.#pending.length > 0) {

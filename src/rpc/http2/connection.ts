@@ -127,7 +127,7 @@ export class Connection implements StreamConnection {
     return this.#receiveWindow.roundTripMs;
   }
 
-  /** How many bytes wait to be written to the socket. */
+  /** The number of queued bytes that have not been written to the socket yet. */
   get queuedBytes(): number {
     return this.sendWindow.waitingBytes + this.output.waitingBytes - this.#socket.writableLength;
   }
@@ -298,7 +298,7 @@ export class Connection implements StreamConnection {
     if (!(flag & flags.priority)) return this.#onHeaderBlock(this.#blocks.begin(frame, first, end));
     if (end - first < 5) throw new ConnectionError(errors.frameSizeError, 'HEADERS is too short');
     const dependency = bytes.readUInt32BE(first);
-    // The block is decoded first, because it changes the HPACK dynamic table.
+    // Decode the header block before checking the dependency, because decoding must update the HPACK dynamic table.
     this.#onHeaderBlock(this.#blocks.begin(frame, first + 5, end));
     checkDependency(id, dependency);
   }

@@ -48,7 +48,7 @@ export function withoutPadding(
   return { start: from + 1, end: to - padding };
 }
 
-/** The exact lengths of some frames. */
+/** The required payload length of each fixed-length frame type. */
 const frameLengths: { readonly [type: number]: number } = {
   [frames.priority]: 5,
   [frames.rstStream]: 4,

@@ -3,8 +3,8 @@
 import { latin1 } from '../../common/latin1.ts';
 
 /**
- * The symbols by the length of their code, in bits. Codes are assigned in this order, so that the
- * lengths determine them.
+ * The symbols, grouped by the length of their code in bits. This is a canonical Huffman code: codes are assigned in
+ * this order, so they can be derived from their lengths.
  */
 const symbolsByLength: readonly (readonly [bits: number, symbols: readonly number[]])[] = [
   [5, [48, 49, 50, 97, 99, 101, 105, 111, 115, 116]],
@@ -66,7 +66,7 @@ const symbolsByLength: readonly (readonly [bits: number, symbols: readonly numbe
 /** The length of the longest code. */
 const maxBits = 30;
 
-/** Codes of one length. */
+/** The Huffman codes that are `bits` long. They are consecutive numbers that start at `first`. */
 interface Codes {
   readonly bits: number;
   readonly first: number;

@@ -9,8 +9,8 @@ import { initialReceiveWindowBytes, maxReceiveWindowBytes } from './limits.ts';
 import { ConnectionError, errors, maxFrameBytes } from './protocol.ts';
 
 /**
- * The queueing delay that a full flow-control window may cause. Because the window exceeds one round trip by this much,
- * the throughput can rise, which in turn enlarges the window.
+ * The queueing delay that a full flow-control window may cause. The window holds the data of one round trip plus this
+ * time. That headroom lets the throughput rise, which in turn enlarges the window.
  */
 const queueMs = 600;
 

@@ -33,8 +33,8 @@ export function headerOf(headers: Headers, name: string): string | undefined {
 /**
  * Checks a request's headers.
  *
- * @returns the announced length of its body; null without one
- * @throws StreamError when they are malformed
+ * @returns the body length that `content-length` announces, or null without that header
+ * @throws StreamError if the headers are malformed
  */
 export function checkRequest(headers: Headers): number | null {
   let seen = 0;

@@ -49,7 +49,7 @@ export class SendWindow {
     this.pump();
   }
 
-  /** Applies SETTINGS_INITIAL_WINDOW_SIZE. Open streams are adjusted by the difference, and may go negative. */
+  /** Applies SETTINGS_INITIAL_WINDOW_SIZE. Each open stream's window changes by the difference, and may go negative. */
   resizeStreams(streams: Iterable<Sender>, bytes: number): void {
     const change = bytes - this.initialStreamBytes;
     this.initialStreamBytes = bytes;

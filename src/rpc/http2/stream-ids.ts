@@ -57,7 +57,7 @@ export class StreamIds {
     return this.isLocal(id) ? id < this.#next : id <= this.#lastRemote;
   }
 
-  /** @throws ConnectionError unless `wasOpened` */
+  /** @throws ConnectionError if the stream was never opened */
   checkOpened(id: number): void {
     if (this.wasOpened(id)) return;
     throw new ConnectionError(errors.protocolError, `stream ${id} was never opened`);

@@ -47,7 +47,7 @@ export const readBudget: ReadBudget = new ReadBudget();
 
 const flushes: (() => void)[] = [];
 
-/** Calls `flush` at the end of this event loop turn, or in a later turn if earlier flushes take over `writeBudgetMs`. */
+/** Calls `flush` at the end of this event loop turn, or in a later turn if earlier flushes use up `writeBudgetMs`. */
 export function flushSoon(flush: () => void): void {
   if (flushes.push(flush) === 1) writePhase.add(flushSome);
 }

@@ -86,7 +86,7 @@ export class Writer {
       this.#buffer[start] = length;
       return;
     }
-    // The length needs more than the one byte that was left for it.
+    // The length prefix needs more than the one byte that was reserved, so move the payload to make room.
     const end = this.#at;
     const extraBytes = length < 2 ** 14 ? 1 : length < 2 ** 21 ? 2 : length < 2 ** 28 ? 3 : 4;
     this.#reserve(extraBytes);

@@ -12,7 +12,7 @@ import {
   version,
 } from './format.ts';
 
-/** The contents of a file. */
+/** Random access to the bytes of a bbolt file. */
 export interface BoltSource {
   /** The size of the file. */
   readonly bytes: number;

@@ -78,7 +78,7 @@ export class BoltWriter {
     return page;
   }
 
-  /** Begins the next bucket of the plan. */
+  /** Begins the next bucket. Buckets must be written in the same order as when the page layout was computed. */
   bucket(name: string): Uint8Array {
     this.#planner.bucket(name);
     return this.#takePages();

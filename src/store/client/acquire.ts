@@ -35,12 +35,13 @@ export const lockNameOf = (signature: Signature, name: unknown): string =>
 
 type LockRequest = ResolvedHoldOptions & Omit<OwnershipOptions, 'hold' | 'signal'>;
 
-/** Takes ownership of the lock or election, either waiting or failing if it is taken. Returns the fencing token. */
+/** Acquires a lock or leadership, and returns the fencing token. If another client holds it, either waits or fails. */
 export type OwnershipStrategy = (options: OwnershipOptions) => Promise<number>;
 
 /**
  * Acquires a lock or leadership. If the signal is aborted, the lease is revoked before the promise rejects. If the
- * revocation takes longer than `releaseTimeoutMs`, the promise rejects anyway, and the cleanup continues in the background.
+ * revocation takes longer than `releaseTimeoutMs`, the promise rejects anyway, and the cleanup continues in the
+ * background.
  */
 export async function acquire(
   request: LockRequest,

@@ -32,7 +32,7 @@ export class Channel {
   readonly sameStore: ClusterIdentity = new ClusterIdentity();
   /** The timeout of a call, including all retries. */
   readonly timeoutMs: number;
-  /** Whether the timeout is fixed. If not, `distanceMs` and the transfer time of large messages are added. */
+  /** Whether the timeout is fixed. If not, it is extended for network latency (`distanceMs`) and for large messages. */
   readonly isStrict: boolean;
   /** When the oldest pending `Lease.release` call began. Later calls stop waiting at the same deadline as that call. */
   oldestRelease: { readonly askedMs: number } | null = null;

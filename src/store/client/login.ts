@@ -54,7 +54,7 @@ export class Login {
     return true;
   }
 
-  /** Discards this metadata, so that the next call logs in again. */
+  /** Discards the cached auth token if it is the one in `metadata`, so that the next call logs in again. */
   discardToken(metadata: Headers): void {
     if (this.#metadata === metadata) this.#metadata = null;
   }

@@ -373,8 +373,8 @@ export class StoreClient<Value> {
   }
 
   /**
-   * Calls `work` each time this client wins the election of this name. Resolves when it is stopped by `options.signal`
-   * or `close`, and the work has returned.
+   * Calls `work` each time this client wins the election of this name. Resolves once `options.signal` or `close` has
+   * stopped the campaign, and `work` has returned.
    *
    * @param work must end when its signal is aborted. If it returns earlier, this client keeps leading. If it throws,
    * this client resigns and campaigns again

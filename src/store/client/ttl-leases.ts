@@ -2,8 +2,8 @@
  * Keys with a TTL. Keys with about the same TTL share a lease, which is never renewed.
  *
  * A TTL is rounded up to a multiple of a step size, and the lease lasts one step longer. New keys are attached to the
- * lease only during its first half step, which leaves the other half for the write to reach the server. For a TTL of 60
- * s, the step is 1 s:
+ * lease only during its first half step, which leaves the other half for the write to reach the server. For a TTL of
+ * 60 s, the step is 1 s:
  *
  * ```
  * 0     0.5                          60.5    61

@@ -159,7 +159,7 @@ export class WatchMultiplexer {
     const { created, canceled, compactRevision, cancelReason, events } = response;
     const revision = response.header?.revision ?? 0;
     if (!created && response.watchId === -1) return this.#onProgress(revision);
-    // Match create responses by order, because a rejection does not include the watch ID.
+    // Pair each response to a create request with the oldest pending one, because a rejection has no watch ID.
     const watchId = created ? (this.#pendingCreates.shift() ?? -1) : Number(response.watchId);
     const subscription = this.#subscriptions.get(watchId);
     if (subscription === undefined) return;

@@ -138,7 +138,7 @@ export class DeferredDeletion {
     this.#rest = intersection(this.#rest, after);
   }
 
-  /** Records that these versions are deleted. Returns their tombstones. */
+  /** Writes a tombstone and a change record for each of these deleted versions. Returns the tombstones. */
   writeTombstones({ old, changes }: Versions, versions: readonly Version[]): Version[] {
     const tombstones = versions.map(({ key }) => tombstoneOf(key, this.origin.revision));
     const growthOf = ({ key, value }: Version): number =>

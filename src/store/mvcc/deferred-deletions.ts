@@ -8,7 +8,10 @@ import { everything, isIn, type KeyRange, oneKey } from './ordered-map.ts';
 import type { Steps } from './steps.ts';
 import type { Version, Versions, VersionsView } from './versions.ts';
 
-/** How many keys a deferred deletion must remove for each put into a deleted range, while such puts are throttled. */
+/**
+ * While puts into deleted ranges are throttled, each such put first advances a deferred deletion by this many keys.
+ * While `isOverrun` is true, the put advances it by full steps instead.
+ */
 const keysPerRewrite = 10;
 
 /** The parts of the keyspace that deferred deletions use. */
@@ -138,8 +141,8 @@ export class DeferredDeletions {
 
   /**
    * Whether a range deletion may be deferred. The number of deferred deletions is limited, but the limit is waived if
-   * the disk lacks the space to execute this deletion now. Once the limit has been waived, the member rejects further
-   * deletions.
+   * the disk lacks the space to execute this deletion now. The member then rejects further deletions as long as the
+   * disk is short of space.
    */
   *mayAdd(newest: VersionsView, range: KeyRange, keys: number): Steps<boolean> {
     const { manyKeys, deferredDeletions, reservedDeletions } = this.#thresholds;
@@ -152,7 +155,7 @@ export class DeferredDeletions {
     return true;
   }
 
-  /** Whether a new deletion of this many keys should wait for a compaction. */
+  /** Whether a new deferred deletion of this many keys should be postponed until its revision is compacted. */
   shouldAwait(keys: number): boolean {
     const { manyKeys, awaitingDeletions } = this.#thresholds;
     return (
@@ -225,7 +228,7 @@ export class DeferredDeletions {
     const versions = owner.versions;
     const taken = yield* deletion.take(versions, range, limit);
     if (isCollected) this.#thresholds.onMode?.('a deletion is carried out after its compaction');
-    // If the deletion's revision is already compacted, the removed versions need not be copied to the history.
+    // If `isCollected`, the deletion's revision is compacted, so the removed versions are not copied to the history.
     // Tombstones are then needed only if the deletion is at exactly the compacted revision, because a watch can still
     // start at that revision.
     if (isCollected) for (const version of taken) owner.forget(version);

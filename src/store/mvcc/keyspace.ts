@@ -266,7 +266,7 @@ export class Keyspace {
   }
 
   /**
-   * Advances deferred deletions, and then deletes some compacted versions: see `Collector`. Commands may be
+   * Deletes some compacted versions (see `Collector`), and then advances the deferred deletions. Commands may be
    * applied between the steps.
    *
    * @returns whether more work remains

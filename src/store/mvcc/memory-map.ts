@@ -7,7 +7,7 @@ import type { Entries, KeyRange, OrderedMap, View } from './ordered-map.ts';
 
 const maxItems = 64;
 
-/** A tree node with fewer items is merged with its neighbour, if their items fit into one node. */
+/** A tree node with fewer items than this is merged with its neighbour, if their items fit into one node. */
 const minItems = 16;
 
 /** A leaf has values, and an inner node has children. */

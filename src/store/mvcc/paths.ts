@@ -168,7 +168,7 @@ function comparedValues(
 }
 
 /**
- * Runs a read-only transaction on a state that does not change meanwhile.
+ * Runs a read-only transaction. `state` must not change while the transaction runs.
  *
  * @throws RefusedRequest
  */

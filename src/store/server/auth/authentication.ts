@@ -82,7 +82,7 @@ function authenticated(path: string, method: Method, options: AuthenticationOpti
     if (rootOnlyMethods.has(path)) rights?.requireRoot();
   };
   /**
-   * Whether authentication is disabled. If the client has a certificate, this identifies its user in either case,
+   * Whether authentication is disabled. If so, the user in a client certificate is identified anyway,
    * because authentication may be enabled later, while a stream is still open.
    */
   const isAuthDisabled = (call: UnaryCall): boolean => {

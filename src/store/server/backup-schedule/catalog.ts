@@ -92,8 +92,8 @@ export class Catalog {
     const nowMs = clock.now();
     const ageMs = timeOfDayMs() - timeMs;
     const fromNameMs = nowMs - Math.max(0, ageMs);
-    // A backup that was missing from an earlier directory listing must be newer than that listing, even if its
-    // timestamp says otherwise because the writing member's clock is wrong.
+    // A new backup must have been started after the last directory listing that showed no draft (unfinished backup).
+    // Its timestamp may be earlier if the writing member's clock is wrong.
     if (this.#lastWithoutDraftMs !== null && number > (this.newest?.number ?? 0))
       return Math.max(fromNameMs, this.#lastWithoutDraftMs);
     return ageMs < -maxClockSkewMs ? Number.NEGATIVE_INFINITY : fromNameMs;

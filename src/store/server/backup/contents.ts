@@ -88,7 +88,7 @@ export class BackupContents {
     }
   }
 
-  /** Returns the entries of any bucket except `key` and `lease`, which may be too large to build in memory. */
+  /** Returns a small bucket's entries. The buckets `key` and `lease` are excluded, as they may not fit in memory. */
   #smallBucketEntries(bucket: BucketName): readonly Entry[] {
     if (bucket === 'cluster') return [entry('clusterVersion', storageVersion)];
     if (bucket === 'meta') return this.#meta();

@@ -73,7 +73,7 @@ export class ExternalSort {
       parts.push(String.fromCharCode(length >>> 24, length >>> 16, length >>> 8, length), text);
       bytes += overheadBytes + length;
       if (bytes < this.#runBytes / blocksPerRun && at < strings.length - 1) continue;
-      // latin1 takes the low byte of each character.
+      // Latin-1 encoding keeps only the low byte of each character, so the length prefixes need no masking.
       const block = Buffer.from(parts.join(''), 'latin1');
       yield this.#tempFile.write(block, this.#fileBytes);
       this.#fileBytes += block.length;

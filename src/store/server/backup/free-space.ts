@@ -19,7 +19,7 @@ export type AvailableSpace = (directory: string) => Promise<number>;
 /** The disk space that must stay free: a fraction of the file system's size, but at most `bytes`. */
 const reserve = { fraction: 0.05, bytes: 256 * 2 ** 20 } as const;
 
-/** The free space is checked again after this many bytes, because other processes write too. */
+/** The number of bytes written between two checks of the free space, which other processes may be using up too. */
 export const spaceCheckIntervalBytes: number = 4 * 2 ** 20;
 
 function availableBytesOf(directory: string, stats: StatsFs): number {

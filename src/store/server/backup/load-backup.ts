@@ -120,7 +120,7 @@ class Loader {
   readonly #versions: EngineVersions;
   readonly #options: LoadOptions;
   readonly #events: ExternalSort;
-  /** One external sort for each of the three maps whose order differs from the order of the user keys. */
+  /** The maps `changes`, `leased` and `values` are not ordered by user key, so each needs its own external sort. */
   readonly #changes: ExternalSort;
   readonly #leased: ExternalSort;
   readonly #values: ExternalSort;

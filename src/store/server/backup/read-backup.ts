@@ -28,7 +28,7 @@ import { openUnpacked } from './unpack.ts';
 import { readUsers, type StoredUsers } from './users.ts';
 
 export interface ReadBackupOptions {
-  /** Read a file without a SHA-256, such as a copy of etcd's database. */
+  /** Whether to accept a file whose SHA-256 is wrong or missing. A copy of etcd's database has none. */
   readonly skipHashCheck?: boolean;
   readonly onProgress?: OnProgress;
   /** Where a backup is unpacked. Default: the system's directory for temporary files. */

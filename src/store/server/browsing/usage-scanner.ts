@@ -60,7 +60,7 @@ export class UsageScanner {
    * Serves a space usage request: streams progress messages and then the result, and ends the call.
    *
    * @param ranges sorted, without overlap
-   * @throws GrpcError when too many calls wait
+   * @throws GrpcError if too many calls are already waiting
    */
   serve(call: SpaceCall, ranges: readonly KeyRange[], skipCache: boolean): void {
     const id = JSON.stringify(ranges);

@@ -44,7 +44,7 @@ export class ClusterSearch {
   }
 
   readonly recordResult = (url: string, failure: QueryFailure | null): void => {
-    // A host name may resolve late, or still lead to a previous address.
+    // Search for longer, because the host name may not resolve yet, or may still resolve to a previous address.
     if (failure?.kind === 'unreachable' && hasHostName(url)) {
       this.#deadlineMs = this.#startMs + hostNameTimeoutMs;
     }

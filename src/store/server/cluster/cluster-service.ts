@@ -62,7 +62,7 @@ export function listedMembers(member: Member): MemberMessage[] {
 /** The node IDs of the members, in member list order. */
 export function nodesOf({ replica, machine: { roster } }: Member): string[] {
   const { membership, committedMembership } = replica.status();
-  // A new leader may undo a removal that is not committed, and then needs that member again.
+  // List a removed member until its removal is committed, because a new leader may undo the removal.
   const needed = new Set([membership, committedMembership].flatMap(raftMembersOf));
   return [
     ...roster.nodesWith(membership),
@@ -143,7 +143,7 @@ export function clusterService(
       member.query(() => done(revision), followUp),
     );
   };
-  /** The learners that this member is adding, and that the roster may not have yet. */
+  /** The learners that this member is adding. They may not be in the replicated member list yet. */
   const pendingLearners = new Map<string, UnaryCall>();
   /** @throws GrpcError when the learner limit is reached */
   const reserveLearner = (node: string, call: UnaryCall): void => {

@@ -14,7 +14,7 @@ import { type Bootstrap, saveBootstrap } from './bootstrap.ts';
  */
 export function discardStore(directory: string, next?: Bootstrap): void {
   removeAll(directory, next === undefined ? [stateFile, membersFile] : [stateFile]);
-  // After this rename, a start treats the directory as a log store whose creation was interrupted.
+  // If the process dies after this rename, the next startup sees a log store whose creation was interrupted.
   renameSync(join(directory, identityFile), join(directory, identityTempFile));
   removeLogDirectory(directory);
   removeAll(directory, storeFilesIn(directory));

@@ -62,7 +62,7 @@ export class Levels {
     this.#clusterLevel = clusterLevel;
   }
 
-  /** The details that this member sends to the others. */
+  /** This member's `PeerDetails` as JSON, which it sends to its peers in the handshake. */
   get about(): string {
     return JSON.stringify(this.#ownDetails);
   }

@@ -48,13 +48,13 @@ class Link {
   };
   /** A rejection on the outbound connection, kept until that connection closes. */
   outboundRejection: LinkFailure | null = null;
-  /** Set while the member is connected to this one, with the address that it has reported. */
+  /** Set while the peer has an inbound connection to this member. `url` is the address that the peer has reported. */
   inbound: { readonly url: string | null } | null = null;
   /** The last rejected inbound connection that claimed this peer's name. */
   inboundRejection: { readonly failure: LinkFailure; readonly atMs: number } | null = null;
   /** When the link started failing in either direction; null while both directions work. */
   failingSinceMs: number | null = null;
-  /** The key of the open problem for this link, if any. */
+  /** The key under which this link's current problem is reported; null if none is reported. */
   problemKey: string | null = null;
 
   /** Returns why the link to the peer is down, or null if both directions work. */

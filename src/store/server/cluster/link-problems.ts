@@ -37,7 +37,7 @@ export interface PeerInfo {
 /** The values substituted into the advice for the operator. */
 interface RemedyContext {
   readonly peerName: string;
-  /** The member whose certificate is not accepted, and the one that checks it. */
+  /** `certHolder` is the member whose certificate was rejected, and `verifier` is the member that rejected it. */
   readonly certHolder: string;
   readonly verifier: string;
   /** How to change the address of the other member. */

@@ -1,5 +1,5 @@
 /**
- * Finds members that are not at their stored addresses, and the cluster of a member that has lost its data.
+ * Finds members that are not at their stored addresses. If this member has lost its data, also finds its cluster.
  *
  * This module only suggests addresses to dial. The identity guard verifies the node that responds.
  */
@@ -105,9 +105,9 @@ export class PeerDiscovery {
   }
 
   /**
-   * Whether to dial the address that a peer advertises. While there is a leader, a stored address that has worked
-   * before is kept. Otherwise a process started from a copy of a member's directory could displace that member while it
-   * is briefly down.
+   * Whether to dial the address that a peer advertises. Returns false if there is a leader and the peer's stored
+   * address has worked before. This prevents a process that was started from a copy of a member's directory from
+   * displacing that member while it is briefly down.
    */
   #mayTryAdvertised(node: string, stored: string): boolean {
     return (

@@ -44,7 +44,7 @@ export interface PeersOptions {
   readonly clock: Clock;
   readonly log: Log;
   readonly problems: Problems;
-  /** See `GuardOptions`. */
+  /** Verifies this member's files when a peer requests a repair: see `GuardOptions`. */
   readonly checkFiles: () => Promise<void>;
   /** Stops this member after its removal from the cluster. */
   readonly leave: () => void;
@@ -119,7 +119,7 @@ export class Peers {
       listen: listenAddressesOf(flags.listenPeerUrls),
       introduction: () => this.#introduce(),
       about: this.levels.about,
-      // Other members may allow longer requests than this one.
+      // Use a high fixed limit, because other members may be configured to accept larger requests than this member.
       maxMessageBytes: 256 * 2 ** 20,
       maxWaitingBytes: flags.thresholds.peerBytes,
       maxConnections: maxPeerConnections(options.maxFiles),
@@ -234,8 +234,8 @@ export class Peers {
   }
 
   /**
-   * The name for log lines. A member that was added has no name until it starts, so its ID is used, as in `etcdctl
-   * member list`.
+   * Returns a member's name for log lines. A newly added member has no name until it starts, so its ID is used, as in
+   * `etcdctl member list`.
    */
   nameOf(node: string): string {
     const { machine, bootstrap } = this.#options;

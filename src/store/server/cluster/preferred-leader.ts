@@ -112,7 +112,7 @@ export class PreferredLeader {
     const { member, requestLeadership, isReady } = this.#options;
     const { role, leader, membership, ...indices } = member.replica.status();
     // Under load a follower always lags slightly. It therefore counts as caught up if it has reached the log positions
-    // that were current at the previous poll.
+    // that it knew of at the previous poll.
     const { durableIndex, appliedIndex, lastIndex, leaderCommit } = indices;
     const keepsUp =
       durableIndex >= this.#lastSeenIndexes.last && appliedIndex >= this.#lastSeenIndexes.commit;

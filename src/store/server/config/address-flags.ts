@@ -63,7 +63,7 @@ export function addressFlagsOf(rawFlags: RawFlags, dataDir: string): AddressFlag
   const clients = rawFlags.list('advertise-client-urls').map(normalizeUrl);
   return {
     name,
-    // Each of these URLs serves both gRPC and HTTP. In etcd, --listen-client-http-urls separates the protocols, so that
+    // Here, each of these URLs serves both gRPC and HTTP. etcd uses --listen-client-http-urls to separate them, so that
     // large responses do not delay watches.
     listenClientUrls: [...clientUrls, ...urlsOf(rawFlags, 'listen-client-http-urls')],
     advertiseClientUrls: unique(

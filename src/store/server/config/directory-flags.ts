@@ -35,8 +35,8 @@ export function directoryFlagsOf(rawFlags: RawFlags): DirectoryFlags {
 }
 
 /**
- * Whether this is a raftwright data directory: one that contains store.json or a snapshot file. store.json alone is not
- * a reliable sign, because it is missing during a restore or replacement.
+ * Whether this is a raftwright data directory: one that contains store.json or a snapshot file. A snapshot file is
+ * enough, because store.json is missing during a restore or replacement.
  */
 function isDataDirectory(directory: string): boolean {
   try {

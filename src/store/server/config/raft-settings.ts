@@ -41,7 +41,7 @@ export function raftSettings(flags: RaftFlags, seed: number): Settings {
   const { snapshotCount, electionTimes: times } = flags;
   const { logBytes, snapshotChunkBytes } = flags.thresholds;
   const { trailingEntries, maxInflightBytes } = defaultSettings;
-  // A snapshot slows a member down, so the members take theirs at different times.
+  // Add jitter so that the members take snapshots at different times, because a snapshot slows a member down.
   const jitterFactor = 1 - (seed % 300) / 1000;
   const snapshotEntries = Math.ceil(snapshotCount * jitterFactor);
   return {

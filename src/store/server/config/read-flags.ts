@@ -12,7 +12,7 @@ type RawSetting = readonly [name: string, value: string, source: string];
 
 /**
  * A command-line flag overrides its environment variable. As in etcd, a configuration file replaces both flags and
- * variables, except that the flags that etcd does not have still apply.
+ * variables. Flags that are specific to raftwright still apply, even with a configuration file.
  *
  * @throws FlagError naming the flag, variable or line that is wrong
  */
@@ -29,7 +29,8 @@ export function readFlags(args: readonly string[], env: Environment): RawFlags {
     } else if (file === undefined) {
       const fields = { 'environment-variable': source };
       const msg = 'unrecognized environment variable';
-      // Container images have many variables of their own that look like flags, such as ETCD_CONF_FILE.
+      // Only a misspelling of ETCD_DATA_DIR is an error, because container images define many variables of their own
+      // that look like flags, such as ETCD_CONF_FILE.
       reader.recordUnknown(name, source, { level: 'warn', msg, fields }, /^data-dir$/);
     }
   }

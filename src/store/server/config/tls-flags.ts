@@ -84,7 +84,7 @@ function clientTlsOf(
     return null;
   }
   const files = filesOf('client', rawFlags, urls, advertiseClientUrls.filter(isPeerUrl), protocol);
-  // With --auto-tls, etcd ignores the CA. The store still checks certificates against it.
+  // With --auto-tls, etcd ignores the CA file. This store still verifies client certificates against that CA.
   const requiresClientCert =
     files.ca !== null || (rawFlags.isOn('client-cert-auth') && files.own === null);
   return { ...files, requiresClientCert, trustsSystem: requiresClientCert && files.ca === null };

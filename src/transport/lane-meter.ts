@@ -70,9 +70,9 @@ const slowPongMs = 50;
 export interface Arrival {
   readonly bytes: number;
   readonly hasPing: boolean;
-  /** Whether a frame ends in the chunk. */
+  /** Whether the chunk contains the end of a frame. */
   readonly hasEnd: boolean;
-  /** Whether the chunk ends within a frame. */
+  /** Whether the chunk ends in the middle of a frame. */
   readonly isUnfinished: boolean;
 }
 

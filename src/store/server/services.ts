@@ -80,7 +80,7 @@ export interface ServicesOptions {
   /** The maximum size of a client message, in bytes. */
   readonly maxMessageBytes: number;
   readonly clock: Clock;
-  /** Sends bytes to `receive` of another member. They may be lost. */
+  /** Sends bytes to another member's `receive` function. Delivery is not guaranteed. */
   readonly sendToPeer: (member: string, bytes: Uint8Array) => void;
   /** Called when the member list may have changed. */
   readonly onMembers: () => void;

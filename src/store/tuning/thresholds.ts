@@ -138,7 +138,7 @@ export interface Thresholds {
   readonly manyKeys: number;
   /** The maximum number of range deletions pending in the background. Each one makes reads slightly slower. */
   readonly deferredDeletions: number;
-  /** Very large deletions may exceed `deferredDeletions` by this many. */
+  /** How many deletions may be pending beyond `deferredDeletions`, provided that they are very large. */
   readonly reservedDeletions: number;
   /** The maximum number of very large deletions that postpone removing their keys until the next compaction. */
   readonly awaitingDeletions: number;
@@ -149,7 +149,7 @@ export interface Thresholds {
    * are kept in memory and in snapshots. Such puts are throttled at this size, and blocked at four times this size.
    */
   readonly rewrittenBytes: number;
-  /** How many keys a read looks up or skips before it yields, among those put into a deferred deletion's range. */
+  /** Keys may be put into a deferred deletion's range. A read looks up or skips this many of them before it yields. */
   readonly rewrittenKeys: number;
 
   // Reads.

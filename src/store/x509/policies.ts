@@ -37,7 +37,7 @@ function limitOf(value: DerValue | undefined): number {
   return limit;
 }
 
-/** Reads the policies from these four extensions. */
+/** Parses a certificate's four policy extensions. `extension` looks one up by name. */
 export function policiesOf(
   extension: (
     name: 'certificatePolicies' | 'policyMappings' | 'policyConstraints' | 'inhibitAnyPolicy',

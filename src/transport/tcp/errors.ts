@@ -122,7 +122,7 @@ const closedByPeerError = (socket: Socket): ConnectionError =>
 const failedHandshake = (reason: string): ConnectionError =>
   new ConnectionError('handshake', `the TLS handshake has failed: ${reason}`);
 
-/** The error for a node that has not answered within this time. */
+/** The error for a node that has not answered within `ms` milliseconds. */
 export const timeoutErrorOf = (socket: Socket, ms: number): Error =>
   socket.connecting
     ? new ConnectionError('unreachable', `the attempt to connect timed out after ${ms} ms`)

@@ -201,7 +201,7 @@ export class OutgoingLink {
       socket.setNoDelay(true);
       onOpen();
     });
-    // Also check after each flush, because a write that the kernel accepts immediately causes no `drain`.
+    // Report lost messages after each flush too, because a write that the kernel accepts at once causes no `drain`.
     const lane = new OutgoingLane(socket, meter.lanes[name], () => this.#reportLossIfWritable());
     const isCurrent = (): boolean => lane === this.#main || lane === this.#bulk;
     const reader = new FrameReader(maxHelloBytes);

@@ -65,7 +65,7 @@ class Backlog {
       backlogMs >=
         Math.max(saturationThresholds.ms, saturationThresholds.roundTrips * this.#baseRoundTripMs)
     ) {
-      // Backdate the saturation to when the oldest bytes were queued, but only for as long as the peer was responsive.
+      // Count the link as full since the oldest bytes were queued, excluding any time when the peer was unresponsive.
       samples.fill(true, -Math.min(this.#busyPolls, Math.ceil(backlogMs / pollMs)));
     }
     const hasRecovered = !samples.slice(-recoveryMs / pollMs).includes(true);

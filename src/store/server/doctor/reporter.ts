@@ -42,8 +42,8 @@ export interface ReporterOptions {
 }
 
 /**
- * Bounds on the age of the earlier Raft status that the current status is compared with to measure progress. Within
- * these bounds, the age depends on the peer timeout.
+ * Progress is measured by comparing the current Raft status with an earlier sample. The age of that sample depends on
+ * the peer timeout, within these bounds.
  */
 const sampleAgeSeconds = { min: 3, max: 30 };
 

@@ -40,7 +40,7 @@ interface PendingEntry {
 }
 
 export class LogDiskMonitor {
-  /** Whether this disk stalls, while a majority writes the same entries several times faster. */
+  /** Whether this disk is stalling while a majority of the voters write the same entries several times faster. */
   isBehindMajority = false;
   #behindAtMs = Number.NEGATIVE_INFINITY;
   #stalledAtMs = Number.NEGATIVE_INFINITY;

@@ -51,7 +51,7 @@ export class StallDetector {
   #isProbing = false;
   /** How long the probe has waited without progress. */
   #waitedMs = 0;
-  /** The most recent part of `#waitedMs`, during which other members may have been serving clients. */
+  /** How long the probe has waited continuously while other members may have been serving clients. */
   #stalledAloneMs = 0;
   #recoveredAtMs = Number.NEGATIVE_INFINITY;
   #previous = { appliedIndex: 0, commitIndex: 0, revision: 0 };
@@ -136,7 +136,7 @@ export class StallDetector {
     for (const node of membersOf(status.membership)) if (node !== member.node) notify(node);
   }
 
-  /** Whether the member is applying a backlog. The revision also advances within a long batch of entries. */
+  /** Whether the member is applying a backlog. During a long batch of entries, a rising revision counts as progress. */
   #isApplying({ appliedIndex }: RaftStatus): boolean {
     const previous = this.#previous;
     if (previous.appliedIndex >= previous.commitIndex) return false;

@@ -55,8 +55,8 @@ export function compactRegularly(options: AutoCompactionOptions): void {
     ) {
       samples = [...samples, { ageMs: 0, revision }];
     }
-    // Of the samples that are older than the retention period, keep the newest, so that this leader or a later one can
-    // retry the compaction at its revision.
+    // Keep the newest sample that is older than the retention period, so that this leader or a later one can retry the
+    // compaction at that sample's revision.
     const lastExpired = samples.findLastIndex(({ ageMs }) => ageMs >= retention.ms);
     compact(samples[lastExpired]?.revision ?? 0);
     samples = samples.slice(Math.max(0, lastExpired));

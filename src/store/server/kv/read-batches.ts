@@ -1,6 +1,6 @@
 /**
- * Lets the linearizable reads of one turn of the event loop share a query. The query begins after
- * the last of them has arrived, so its read index is valid for all. (Dissertation 6.4)
+ * Batches the linearizable reads that arrive in one turn of the event loop into a single query. The query begins after
+ * the last read has arrived, so its read index is valid for all of them. (Dissertation 6.4)
  */
 
 import { defaultTickMs } from '../../../replica/index.ts';

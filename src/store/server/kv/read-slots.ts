@@ -17,7 +17,7 @@ interface Waiter extends QueuedRequest {
   readonly reject: (error: unknown) => void;
 }
 
-/** Reads that share the CPU should each take at most this fraction of their timeout. */
+/** Concurrency is limited so that each read should finish within this fraction of its timeout. */
 const runningFraction = 1 / 4;
 
 export class ReadSlots {

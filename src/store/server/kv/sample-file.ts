@@ -8,7 +8,7 @@ import { samplesFile } from '../directory/files.ts';
 import { realFiles, type TextFiles } from '../directory/text-files.ts';
 
 export interface Sample {
-  /** The minimum time since the keyspace reached `revision`, in milliseconds. */
+  /** A lower bound on the time since the keyspace reached `revision`, in milliseconds. */
   readonly ageMs: number;
   readonly revision: number;
 }

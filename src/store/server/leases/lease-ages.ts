@@ -24,7 +24,7 @@ export class LeaseAges {
   #elapsedMs = 0;
   /** When each lease was granted or last renewed, on the time scale of `#elapsedMs`. */
   readonly #renewedMs = new Map<Lease, number>();
-  /** The time of renewal for leases that `#renewedMs` lacks. */
+  /** The renewal time assumed for leases that are not in `#renewedMs`. */
   #defaultRenewedMs = 0;
   /** The newest term whose leader is known to write renewals to the log. */
   #loggedTerm: number | null = null;

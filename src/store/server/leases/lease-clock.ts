@@ -68,8 +68,8 @@ export class LeaseClock {
   #polledMs: number;
   readonly #timings = new Map<Lease, Timing>();
   /**
-   * A timer wheel: the leases that may expire in each `pollMs` period. A renewed lease is moved only when its old
-   * period is reached.
+   * A timer wheel: the leases that may expire in each `pollMs` period. A renewed lease stays in its old bucket until
+   * that bucket is due.
    */
   readonly #periods = new Map<number, Set<Timing>>();
   #period = 0;

@@ -9,7 +9,7 @@ import { messageOf } from '../../../common/message-of.ts';
 import { afterUnref } from '../../../common/timers.ts';
 
 export interface OutputOptions {
-  /** Returns how many of the bytes it has written, or throws. */
+  /** Writes some or all of the bytes, and returns the number written. May throw. */
   readonly write: (bytes: Uint8Array) => number;
   /** Calls `retry` after a short time. */
   readonly later: (retry: () => void) => void;

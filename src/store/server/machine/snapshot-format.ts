@@ -30,7 +30,7 @@ const tags = {
   deferred: 9,
 } as const;
 
-/** The flags of a change, combined into one number. */
+/** The bit flags of a change record. */
 const changeFlags = { isDeletion: 1, hasHidden: 2 } as const;
 
 /** The snapshot of the state at the time of the call, part by part. */
@@ -126,7 +126,7 @@ export class SnapshotReader {
     try {
       for (; reader.at < reader.bytes.length; complete = reader.at) this.#readEntry(reader);
     } catch (error) {
-      // The end of this entry is in the next part.
+      // A `ProtobufError` means that this entry continues in the next part of the snapshot.
       if (!(error instanceof ProtobufError)) throw error;
     }
     this.#rest = reader.bytes.subarray(complete);

@@ -106,7 +106,7 @@ export class StoreMachine
     return this.#access;
   }
 
-  /** Whether the state is still that of a backup. Clients must not see it yet. */
+  /** Whether the state comes from a backup whose restore has not finished. Clients must not see that state yet. */
   get isRestorePending(): boolean {
     return this.#pendingRestore !== undefined;
   }

@@ -39,10 +39,10 @@ export interface CorruptionCheckOptions {
   readonly log: Log;
 }
 
-/** How often a member checks whether it has reached the revision, or has a leader, in milliseconds. */
+/** The poll interval while a member is waiting for a leader or for the revision to be hashed, in milliseconds. */
 const pollMs = 200;
 
-/** How long a lagging member waits to reach the revision to hash, if periodic checks are off. In milliseconds. */
+/** How long a lagging member may take to catch up before hashing, if periodic checks are off. In milliseconds. */
 const catchUpTimeoutMs = 600_000;
 
 /**

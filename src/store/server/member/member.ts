@@ -93,7 +93,7 @@ export type CommandOutcome =
   | { readonly outcome: 'refused' | 'unknown'; readonly error: string };
 
 /**
- * Called before a command is sent. Returns a function that is called with its outcome. The request's bytes stay valid.
+ * Called before a command is sent. Returns a callback for the command's outcome. The hook may retain `request`.
  */
 export type OnCommand = (
   kind: CommandKind,
@@ -196,8 +196,8 @@ export class Member {
   }
 
   /**
-   * The string from which IDs are derived. A cluster that predates cluster identities uses its name, so its IDs stay
-   * the same.
+   * The string from which IDs are derived. A cluster created before clusters had their own IDs uses the cluster name,
+   * so that the derived IDs stay the same.
    */
   get #origin(): string {
     return this.#cluster === null || this.#cluster.isUpgraded ? this.#name : this.#cluster.id;
@@ -404,7 +404,7 @@ function errorOf(
     case 'noLeader':
       return apiError('noLeader');
     default:
-      // etcd reports a write that timed out as DEADLINE_EXCEEDED, which makes etcd's client library resend the write.
+      // Report a timeout as UNAVAILABLE. etcd uses DEADLINE_EXCEEDED, which makes its client library resend the write.
       return apiError('timedOut');
   }
 }

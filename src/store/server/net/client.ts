@@ -56,8 +56,8 @@ const stallMs = { first: 2000, slow: 20_000 };
 const stallRoundTrips = 4;
 
 /**
- * Progress in the first few polls does not mark a client as slow, because it may only be the kernel's buffers filling
- * up. This is the number of those polls.
+ * The number of initial polls during which progress does not mark a client as slow. Such early progress may only mean
+ * that the kernel's buffers are filling up.
  */
 const bufferFillPolls = 2;
 

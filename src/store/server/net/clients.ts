@@ -43,7 +43,7 @@ export interface ClientsOptions {
   readonly thresholds: Thresholds;
   /** How many file descriptors clients may have now. */
   readonly descriptors: () => number;
-  /** In each pool reserved for health checks, the limit on new connections, and also the limit on active ones. */
+  /** Each pool reserved for health checks holds up to this many new connections, and as many active ones. */
   readonly reservePartSize: number;
   /** Without this, clients are not pinged. */
   readonly keepalive?: Keepalive | null;
@@ -243,7 +243,7 @@ export class Clients {
   }
 
   /**
-   * Disconnects stalled clients while they hold more than a quarter of the memory for requests and responses in total.
+   * Disconnects stalled clients until together they hold at most a quarter of the memory for requests and responses.
    * The clients that hold the most are disconnected first.
    */
   #closeStalled(nowMs: number): void {

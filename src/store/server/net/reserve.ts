@@ -62,9 +62,9 @@ export class Reserve {
   /**
    * Calls `sendPreface` for a gRPC client as soon as the rate limit allows.
    *
-   * A gRPC client makes no call before it has the server preface. If it is rejected after that, it reconnects
-   * immediately, without a backoff. The rate limit slows that loop, and the client uses other members meanwhile. The
-   * newest clients are served first, so a probe overtakes those that have reconnected.
+   * A gRPC client makes no call before it has the server preface. A client that is rejected after the preface
+   * reconnects immediately, without a backoff. The rate limit slows that loop, and the client uses other members
+   * meanwhile. The newest clients are served first, so a health probe overtakes the clients that have reconnected.
    */
   schedulePreface(client: Client, sendPreface: () => void): void {
     this.#pendingPrefaces.set(client, sendPreface);

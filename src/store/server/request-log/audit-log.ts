@@ -74,7 +74,7 @@ const maxRefusals = 100;
 const pollMs = 1000;
 
 /**
- * How many of the terms in which it was leader a member remembers. It needs several, because a lease expiry may be
+ * How many of its own leadership terms a member remembers. It needs several, because a lease expiry may be
  * applied several terms after it was proposed.
  */
 const maxOwnTerms = 16;
@@ -182,7 +182,7 @@ export class AuditLog {
         const keys = end.outcome === 'done' ? revocation.get(end.revision) : undefined;
         this.#write(request, end, { lease: hexOf(id), ...keys });
       };
-      // A follower may get the leader's answer before it has applied the command.
+      // A follower may get the leader's response before applying the command locally.
       if (end.outcome !== 'done' || revocation.has(end.revision)) write();
       else this.#options.member.queryOwnWrites(write, requestTimeoutMs);
     };

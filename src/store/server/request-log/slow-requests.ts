@@ -37,7 +37,8 @@ const blockingMethods = [
 const prefixBytes = 512;
 
 /**
- * Under overload all requests are slow, so only one request of each method is examined in this time. In milliseconds.
+ * The sampling interval, in milliseconds. Under overload all requests are slow, so only one request of each method is
+ * examined per interval.
  */
 const sampleMs = 1000;
 

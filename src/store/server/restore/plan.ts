@@ -84,7 +84,7 @@ export function nearestExisting(path: string): string {
   return found;
 }
 
-/** A plan that takes the members from the flags. @throws DataError */
+/** Builds a restore plan whose member list comes from the flags. @throws DataError */
 export function planFromFlags({ bumpRevision = null }: RestoreOptions, flags: MemberFlags): Plan {
   if (flags.forcesNewCluster) return { initialCluster: singleMemberCluster(flags), bumpRevision };
   if (flags.discovery === null) return { initialCluster: flags.initialCluster, bumpRevision };

@@ -115,7 +115,7 @@ function migrateEtcd(options: RestoreOptions, flags: MemberFlags): Promise<Resto
       const state = await loadState(records, { directory, sortBytes, onProgress });
       const report = await writeInitialState(path, state, plan, flags);
       checkIsStopped();
-      // Skip the address check for default flags, because the restore command that `serve` suggests omits addresses.
+      // Skip the address check if the listen URLs are the default, as in the restore command that `serve` suggests.
       const hasAddresses = flags.listenPeerUrls.join() !== defaults['listen-peer-urls'];
       const findings = [
         ...lossFindings(info, plan),

@@ -70,7 +70,7 @@ export interface Decision {
   /** The safety margin, from which the free space thresholds in `floors` are derived. */
   readonly marginBytes: number;
   readonly floors: Floors;
-  /** The size of new segments, memtables and tables, unless their thresholds are lower. */
+  /** The size of new segments, memtables and tables, unless `Thresholds` sets a smaller size. */
   readonly fileBytes: number;
   /** The space that the ballast files leave free, for small files and for rounding to whole blocks. */
   readonly cushionBytes: number;
@@ -117,7 +117,7 @@ const fileSize = {
 const marginCap = {
   /** The safety margin is at most 1/8 of the disk space that the member uses or could use. */
   shareDivisor: 8,
-  /** The safety margin exceeds the data size by at most this many minimum-size files: 1 MiB by default. */
+  /** The safety margin is at most the data size plus this many minimum-size files (an extra 1 MiB by default). */
   extraFiles: 16,
 } as const;
 
@@ -276,8 +276,8 @@ const reserveTuning = {
   /** A ballast file is also at most half of `Decision.fileBytes`. */
   pieceFileDivisor: 2,
   /**
-   * A ballast file is added only if this many times `cushionBytes` stays free afterwards, because ballast files are
-   * deleted when the free space falls below `cushionBytes`.
+   * A ballast file is added only if the remaining free space is at least this multiple of `cushionBytes`. That is
+   * because ballast files are deleted when the free space falls below `cushionBytes`.
    */
   freeCushions: 2,
 } as const;

@@ -18,7 +18,7 @@ export interface SpaceReport {
   /** The space available for puts; `deletionBytes` is the same for deletions. Negative if there is a shortfall. */
   readonly putBytes: number;
   readonly deletionBytes: number;
-  /** The maximum number of bytes that range deletions write at once. */
+  /** An upper bound on the bytes that one log entry's range deletions copy to the history. */
   readonly copyBytes: number;
   /** The member's disk space safety margin: see `Decision.marginBytes`. */
   readonly reserveBytes: number;
@@ -98,8 +98,8 @@ export class SpaceReports {
   }
 
   /**
-   * The highest value that `valueIn` yields or exceeds for a quorum of the voters. For a member without disk pressure,
-   * the value is infinite.
+   * Applies `valueIn` to each voter's report, and returns the highest value that a quorum of the voters reach. For a
+   * member without disk pressure, the value is infinite.
    */
   ofQuorum(valueIn: (report: ReceivedReport) => number): number {
     const { member, guard } = this.#options;

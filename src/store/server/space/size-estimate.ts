@@ -22,7 +22,7 @@ export interface Write {
 
 export interface SizeEstimate {
   bytes: number;
-  /** The extra space that the write's range deletions need on a member that does not defer them. */
+  /** The extra space needed for the write's range deletions if a member does not defer those deletions. */
   rangeBytes: number;
 }
 

@@ -66,7 +66,7 @@ export class Volume implements StateSpace {
   readonly #host: Host;
   readonly #thresholds: Thresholds;
   #claimedBytes = 0;
-  /** The bytes by which all writes started so far extend their files, and how many of these are still being written. */
+  /** The total file growth from all writes started so far. `#writingBytes` is the part still being written. */
   #grownBytes = 0;
   #writingBytes = 0;
   /** Resolves when all released ballast files have been deleted. */
@@ -87,7 +87,7 @@ export class Volume implements StateSpace {
   }
 
   /**
-   * The running member, or null during startup and shutdown, when merges do not start and writes do not wait for space.
+   * The running member. Null during startup and shutdown, when no merge may start and no write waits for space.
    */
   get #owner(): VolumeOwner | null {
     const owner = this.#findOwner();
@@ -186,7 +186,7 @@ export class Volume implements StateSpace {
   }
 
   claimUrgently(bytes: number): SpaceClaim | null {
-    // A step that writes no table needs only a manifest, which `debtBytes` already includes.
+    // If no SSTable is written, only the manifest needs space, and `debtBytes` already includes that space.
     return bytes === 0 && this.#owner ? unlimitedSpace.claim(0) : this.claim(bytes, 'thinning');
   }
 

@@ -20,6 +20,6 @@ export async function prepareDirectory(flags: MemberFlags, log: Log): Promise<vo
   await placeLog(dataDir, walDir);
   for (const damage of damages) logRepairedFile(log, damage);
   await forceNewCluster(flags, log);
-  // Repeat this step, because `--force-new-cluster` writes its new log to the data directory.
+  // Call `placeLog` again, because `--force-new-cluster` writes its new log to the data directory.
   await placeLog(dataDir, walDir);
 }

@@ -58,7 +58,7 @@ export class EngineVersions implements Versions, SharedEngine {
     this.live = new CountedMap(this, 'l', this.keys, counts);
   }
 
-  /** Loads the leased keys, which a keyspace needs before it can use these versions. Starts the key count. */
+  /** Loads the leased keys, and starts counting all keys. Must run before a keyspace uses this object. */
   *begin(): Steps<void> {
     const { view, release } = this.viewOf(this.leased);
     try {

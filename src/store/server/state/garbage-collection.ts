@@ -22,7 +22,7 @@ interface GarbageCollectionOptions {
 export class GarbageCollection {
   readonly #options: GarbageCollectionOptions;
   #pass: Promise<void> | null = null;
-  /** Whether there may be garbage that the current pass will miss. */
+  /** Whether another pass is needed, because the current pass may miss some garbage. */
   #isDue = false;
   #failure: { readonly error: unknown } | null = null;
 

@@ -22,7 +22,7 @@ import { pauses } from '../pauses.ts';
 /** A key that was added (1) or deleted (-1). */
 type CountChange = readonly [key: string, change: number];
 
-/** Returns the current keys. */
+/** Returns a view of the current keys. The caller must release it. */
 type ViewKeys = () => Releasable & { readonly view: View<unknown> };
 
 export class KeyCounts {

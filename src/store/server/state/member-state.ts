@@ -47,7 +47,7 @@ const throttledPurgeMs = 5000;
 /** The minimum time for which the old tables stay readable after a snapshot is installed, in milliseconds. */
 const restoreGraceMs = 500;
 
-/** The pace when writes wait for the background work, or soon will. */
+/** The pace of background work when writes are waiting for that work, or soon will be. */
 const urgentPace: Pace = { workMs: 4, restMs: 0 };
 
 /** Omitted thresholds take their default values. */
@@ -75,7 +75,7 @@ export class MemberState implements KeyStorage, MachineFiles {
   #isClosed = false;
   /** Null until `open` has opened the storage engine for the first time. */
   #engine: Engine | null = null;
-  /** Whether commands wait for the engine. */
+  /** Whether commands are waiting for the storage engine. */
   #areCommandsWaiting = false;
   #lastCommandMs = 0;
   #purgingSinceMs = Number.POSITIVE_INFINITY;

@@ -1,4 +1,4 @@
-/** The members of an etcd cluster, as the entries of its log change them. (etcd, server/etcdserver/api/membership) */
+/** Tracks an etcd cluster's members while its log is replayed. (etcd, server/etcdserver/api/membership) */
 
 import { bytes, int, message, text, unsigned } from '../../../rpc/protobuf/fields.ts';
 import { MessageType } from '../../../rpc/protobuf/message-type.ts';
@@ -53,7 +53,7 @@ export class MemberList {
   /** Keyed by member ID in hexadecimal. */
   readonly members: Map<string, EtcdMember> = new Map();
   readonly removed: Set<string> = new Set();
-  /** The members whose addresses an applied entry has changed. */
+  /** The members whose addresses were changed by a replayed log entry. */
   readonly updated: Set<string> = new Set();
   /** Learners that etcd may wrongly list as voters, which most releases do after a `member update`. */
   readonly misreportedLearners: Set<string> = new Set();

@@ -63,7 +63,7 @@ export class RetainedHistory {
     return { ...retained.view, release: retained.uses.add() };
   }
 
-  /** Releases the views that end before `revision`, which is the oldest that any watch needs. */
+  /** Releases the views that end before `revision`, the oldest revision that any watch still needs. */
   dropBefore(revision: number): void {
     this.#dropWhile(({ view }) => view.revision < revision);
   }

@@ -59,7 +59,7 @@ export interface WatchHubOptions {
   readonly clock: Pick<Clock, 'after' | 'defer'>;
   readonly log: Log;
   readonly loop: EventLoop;
-  /** Called when a watch ends, because its events of one revision exceed `revisionBytes`. */
+  /** Called when a watch is cancelled because its events in a single revision exceed `revisionBytes`. */
   readonly onTooLarge?: (watch: Watch, revision: number) => void;
 }
 
@@ -121,7 +121,7 @@ export class WatchHub {
     if (!this.#live.delete(watch)) this.#behind.delete(watch);
   }
 
-  /** Whether the watch has all events up to `revision`, and does not begin in the future. */
+  /** Whether the watch has all events up to `this.revision`, and does not start at a future revision. */
   isCurrent(watch: Watch): boolean {
     return !this.#behind.has(watch) && watch.next <= this.#liveRevision + 1;
   }

@@ -285,7 +285,7 @@ class StreamWatch implements Watch {
     let message: Buffer[] = [];
     const messages = [message];
     let bytes = 0;
-    /** The index of the first part of the message that has not been concatenated yet. */
+    /** The buffers in `message` from this index on are single events that have not been concatenated yet. */
     let single = 0;
     for (const each of events) {
       const encoded = encodeEvent(each, prevKv);

@@ -68,7 +68,7 @@ const escapeOrGap =
 export function readQuoted(cursor: Cursor): string {
   const { line } = cursor;
   const quoted = cursor.take(/"(?:[^"\\]|\\.)*"|'(?:[^']|'')*'(?!')/sy);
-  // A missing quote must not swallow the next setting.
+  // If the closing quote is missing, the next setting must not be parsed as part of this string.
   if (quoted === null || /\n *[\w-]+:[ \n]/.test(quoted)) {
     throw new YamlError(line, 'the quote that opens here is not closed');
   }

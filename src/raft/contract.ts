@@ -58,7 +58,7 @@ export type Input<Command> =
   /** The state machine has applied everything up to and including this index. */
   | { readonly kind: 'applied'; readonly index: LogIndex }
   /**
-   * Requests a snapshot. It is taken once an entry after the previous snapshot has been applied. An urgent request is
+   * Requests a snapshot. It is taken once an entry has been applied since the last snapshot. An urgent request is
    * not deferred while the previous snapshot is being sent to a follower.
    */
   | { readonly kind: 'snapshotWanted'; readonly isUrgent?: boolean }

@@ -44,7 +44,7 @@ test('reaching snapshotBytes triggers a snapshot, even with few entries', () => 
   assert.equal(leader.raft.status().snapshotIndex, 3);
 });
 
-test('a manually requested snapshot is taken once an entry after the previous snapshot is applied', () => {
+test('a manually requested snapshot waits until at least one new entry has been applied', () => {
   const leader = TestCluster.of(['n1'], { settings }).elect('n1');
   const latestSnapshotIndex = (): number => leader.raft.status().snapshotIndex;
   leader.step({ kind: 'snapshotWanted' });

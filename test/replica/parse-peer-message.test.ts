@@ -17,7 +17,7 @@ test('parsePeerMessage accepts an optional, bounded bytes field in a forwarded c
   for (const bytes of [-1, 0.5, '57', null, Number.MAX_SAFE_INTEGER]) {
     assert.throws(
       () => parse({ bytes }),
-      /^\w*Fault: bytes (must be a non-negative|exceeds the maximum)/,
+      /^\w*Fault: (bytes must be a non-negative|the bytes field exceeds the maximum)/,
       `${bytes}`,
     );
   }

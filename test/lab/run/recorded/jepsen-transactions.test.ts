@@ -109,7 +109,7 @@ test('a transaction history with only completions is checked without real-time o
   assert.equal(verdictOn(ends('nil')).verdict, 'valid');
   assert.match(verdictOn(ends('[1]')).reasons, /G1c/);
   const begins = '{:type :invoke, :value [[:r :x nil]]}';
-  assert.throws(() => eventsOf(ends('nil') + begins), /line 2: .* that it has not invoked/);
+  assert.throws(() => eventsOf(ends('nil') + begins), /line 2: .* without invoking it/);
 });
 
 test('a transaction whose completion has different steps than its invocation is rejected', () => {

@@ -11,7 +11,7 @@ for (const mistake of mistakes.filter(({ stage }) => stage <= 11)) {
   test(`course stage ${stage} reports ${rule} if ${name}`, () => assertReportsRule(mistake));
 }
 
-test('each single-node grader rule has a seeded mistake that violates it, in the stage that introduces the rule', () => {
+test('for each rule that the grader checks on a single node, some seeded mistake violates it in the stage that introduces it', () => {
   const uncovered = Object.values(rules).filter(
     ({ name, stage }) => !mistakes.some((it) => it.rule === name && it.stage === stage),
   );

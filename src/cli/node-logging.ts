@@ -19,7 +19,7 @@ export function withLogging(
       const leaderText = leader === null ? 'no leader' : `leader ${leader}`;
       node.log(`${role} in term ${term}, ${leaderText} (${reason})`);
     },
-    // lab/run/recorded/maelstrom-roles.ts parses this line and the role changes.
+    // lab/run/recorded/maelstrom-roles.ts parses this log line, and those that report role changes.
     onHalted: (reason) => node.log(`stopped for good: ${reason}`),
     onMalformedPeerMessage: (from, problem) =>
       node.log(`dropped a message from ${from}: ${problem}`),

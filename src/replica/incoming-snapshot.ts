@@ -15,7 +15,7 @@ export interface KnownBytes {
 }
 
 export class IncomingSnapshot {
-  /** The upcoming byte range that the leader can skip because this node already has those files, or null. */
+  /** An upcoming byte range of the snapshot that holds files which this node already has. The leader can skip it. */
   known: KnownBytes | null = null;
   readonly #files: MachineFiles;
   /** The size of the state, manifest and trailer, or null if the incoming snapshot has no files. */

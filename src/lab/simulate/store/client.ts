@@ -30,7 +30,7 @@ export interface CompletedCall<Response> {
   readonly since: readonly State[];
   /** The writes that were applied during the call. */
   readonly logged: readonly HistoryEntry[];
-  /** The model states that the member, which may lag behind the cluster, could have had during the RPC. */
+  /** Every model state that this member could have been in during the RPC. The member may lag behind the cluster. */
   readonly local: readonly State[];
   /**
    * Whether the member may have given up waiting for its database size to be measured, because the RPC outlasted that

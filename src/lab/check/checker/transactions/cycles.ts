@@ -103,8 +103,8 @@ function anomalyOf(
 }
 
 /**
- * Tries to prove that every order of the unordered writes produces a cycle that `rule` forbids. Returns that cycle,
- * named after the most severe class for which the proof works, or undefined.
+ * Tries to prove that every order of the unordered writes produces a cycle that `rule` forbids. Returns the proof as
+ * an anomaly of the most severe cycle class for which it holds, or undefined if there is no proof.
  */
 export function cycleInEveryOrder(
   ordered: OrderedGraph,

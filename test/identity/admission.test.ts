@@ -5,7 +5,7 @@ import type { Handshake } from '../../src/identity/handshake.ts';
 import { bindingOf, type ClusterRecord, vacantBinding } from '../../src/identity/record.ts';
 import { byRole, Scenario } from './scenario.ts';
 
-test('a stale handshake from a removed member does not bind its name to its old data directory again', async () => {
+test('a stale handshake from a removed member does not register its old data directory again', async () => {
   const [{ process }, { node }] = byRole(await new Scenario().cluster());
   const [before, core] = [process?.guard.cluster, process?.core];
   assert.ok(before && core);

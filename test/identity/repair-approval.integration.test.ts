@@ -71,7 +71,7 @@ test('a corrupt follower keeps voting, and gets no approval to replace its files
   );
 });
 
-test("if a peer fails to verify its own files, a corrupt node's repair is approved only after that peer retries successfully", async () => {
+test("a corrupt node's repair is not approved until its peers have verified their own files", async () => {
   for (const role of ['leader', 'follower'] as const) {
     const scenario = new Scenario();
     const [leader, damaged, follower] = byRole(await scenario.cluster());

@@ -201,7 +201,7 @@ test('a truncated, corrupt or foreign backup file is rejected with the reason', 
   await node.stop();
 });
 
-test('a backup of a newer machine version is rejected, and one of an older version is accepted', async (t) => {
+test('a node rejects a backup from a newer state machine version, and accepts a backup from an older version', async (t) => {
   const backup = await backupOfSix(t, { machineVersion: 3 });
   await assert.rejects(
     startSingleNode({ backup, machineVersion: 2 }),

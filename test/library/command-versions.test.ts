@@ -62,7 +62,7 @@ test('a command sent right after a restart is applied with the current state mac
   }
 });
 
-test('a command that is sent before its node has joined gets the current machine version', async () => {
+test('a command that is sent before its node has joined gets the current state machine version', async () => {
   const cluster = new DurableCluster({ machine, machineVersion: 2 });
   await cluster.start('abc');
   await cluster.start('d', { isJoining: true });
@@ -95,7 +95,7 @@ test("a cluster restored from a backup keeps the backup's state machine version 
   assert.equal(await cluster.command('a'), 2);
 });
 
-test('commands keep their order while they wait for the machine version to be known', async () => {
+test('commands keep their order while they wait for the state machine version to be known', async () => {
   const cluster = new DurableCluster({ machine: () => new Sum(), machineVersion: 2 });
   await cluster.start('abc');
   const sums: Promise<unknown>[] = [];
@@ -107,7 +107,7 @@ test('commands keep their order while they wait for the machine version to be kn
   assert.deepEqual(await advanceUntilSettled(cluster.clock, Promise.all(sums)), expected);
 });
 
-test('nodes report their machine versions even if waiting commands fill maxOpenRequests', async () => {
+test('nodes report their state machine versions even if waiting commands fill maxOpenRequests', async () => {
   const cluster = new DurableCluster({ machine, machineVersion: 2, maxOpenRequests: 1 });
   await cluster.start('abc');
   const sent = [...'abc'].map((id) => cluster.node(id).command(1));

@@ -67,7 +67,7 @@ for (const { name, Machine, before, after } of restarts) {
   });
 }
 
-test('a joining node resets its state machine, discarding state loaded from a file that an earlier node left behind', async () => {
+test('a joining node discards any state that its state machine loaded from a leftover file', async () => {
   const cluster = new DurableCluster({ machine: () => new Account() });
   await cluster.start('abc');
   await cluster.command('a', 100);

@@ -265,7 +265,7 @@ for (const isRecovery of [false, true]) {
   });
 }
 
-test('a recovery from quorum loss that was started without the backup option can be redone in new directories', async (t) => {
+test('a recovery from quorum loss can be redone in new directories if the first attempt omitted the backup option', async (t) => {
   const cluster = await startCluster(t, 'abc', rejoining);
   await stop(cluster, 'abc');
   await recover(cluster, 'bc', null);

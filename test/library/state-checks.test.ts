@@ -217,7 +217,7 @@ test('a node with compareStates: false keeps serving although its state differs 
   assert.deepEqual(cluster.warningsOf('c'), ['RAFTWRIGHT_STATES_DIFFER']);
 });
 
-test('a node starts from a log written by 0.6.0, and checks its state against the initial state and fingerprints there', async (t) => {
+test('a node verifies its state against the initial state and fingerprints in a log written by 0.6.0', async (t) => {
   const warn = t.mock.method(process, 'emitWarning', () => {});
   const open = async (create: () => Sum) => {
     const directory = temporaryDirectory();

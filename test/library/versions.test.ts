@@ -90,7 +90,7 @@ function storedNodes(): Nodes {
 
 const reject = (): Promise<never> => Promise.reject(new Error('node not found'));
 
-test('apply receives a new machine version only once every member runs it', async () => {
+test('apply receives a new state machine version only once every member runs that version', async () => {
   const { clock, start, machines } = storedNodes();
   const nodes = await Promise.all(['a', 'b', 'c'].map((id) => start(id, 2)));
   await advanceUntilSettled(clock, nodes[0]?.command('anna') ?? reject());
@@ -115,7 +115,7 @@ test('apply receives a new machine version only once every member runs it', asyn
   assert.ok(machines.get('c')?.appliedVersions.includes(2), 'older commands keep their version');
 });
 
-test('a node with an outdated machine version refuses to start, and leaves its log intact', async () => {
+test('a node with an outdated state machine version refuses to start, and leaves its log intact', async () => {
   const { clock, start } = storedNodes();
   const nodes = await Promise.all(['a', 'b', 'c'].map((id) => start(id, 3)));
   await clock.advance(4000);
@@ -130,7 +130,7 @@ test('a node with an outdated machine version refuses to start, and leaves its l
   assert.equal(await advanceUntilSettled(clock, upgraded.query('anna')), 5);
 });
 
-test('a running node with an outdated machine version refuses commands of a newer version', async () => {
+test('a running node with an outdated state machine version refuses commands of a newer version', async () => {
   const { clock, start } = storedNodes();
   const nodes = await Promise.all(['a', 'b', 'c'].map((id) => start(id, 3)));
   await clock.advance(4000);

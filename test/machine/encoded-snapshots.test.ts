@@ -7,7 +7,7 @@ import { keyValueSnapshotFormat } from '../../src/machine/key-value-wire.ts';
 
 const create = () => new EncodedSnapshots(new KeyValueMachine(), keyValueSnapshotFormat);
 
-test('a machine restored from an encoded snapshot returns the same results as the original', () => {
+test('a state machine restored from an encoded snapshot returns the same results as the original', () => {
   const machine = create();
   const sources = ['1', '"1"', '[1]', '{"b":1,"a":"x\\ny"}', 'null', '9007199254740993', '"ü"'];
   for (const text of sources) {

@@ -60,7 +60,7 @@ test('KeyValueMachine distinguishes all JSON keys and values, ignoring property 
   assert.deepEqual(machine.apply(cas('n', '1', 0)), { kind: 'mismatch', actual: 1 });
 });
 
-test('a KeyValueMachine snapshot restores on another machine and is unaffected by later commands', () => {
+test('a KeyValueMachine snapshot can be restored in another instance, and is unaffected by later commands', () => {
   const machine = new KeyValueMachine();
   machine.apply(write([1], { a: 1 }));
   machine.apply(write(null, 'none'));

@@ -94,7 +94,7 @@ test('a LogsMachine poll takes time proportional to keys plus messages, not keys
   assert.ok(cost < 20, `${cost} times the reference workload`);
 });
 
-test('a LogsMachine snapshot is unaffected by later sends, and a restored machine is independent', () => {
+test('a LogsMachine snapshot is unaffected by later sends, and a restored instance is independent of the original', () => {
   const machine = new LogsMachine();
   send(machine, 'a', 1);
   commit(machine, ['a', 0]);

@@ -204,7 +204,7 @@ test('a SessionMachine snapshot is unaffected by later commands', () => {
   assert.deepEqual(snapshot, before);
 });
 
-test('SessionMachine rejects a truncated snapshot, and one from a machine without sessions', () => {
+test('SessionMachine rejects a truncated snapshot, and a snapshot of a state machine without sessions', () => {
   const machine = new SumSessions();
   machine.add(machine.open('n1'), 1);
   const snapshot = machine.snapshot();

@@ -77,7 +77,7 @@ function restore(
 
 const partSizes = [1, 2, 7, 9, 64, 1000, 1_000_000];
 
-test('SessionMachine restores the wrapped machine correctly for any chunk size', () => {
+test('SessionMachine restores the wrapped state machine correctly for any chunk size', () => {
   for (const Machine of [Journal, JournalInParts]) {
     const machine = withSessions(new Machine(), bytesFormat);
     write(machine, Buffer.from('a line\n'));

@@ -116,7 +116,7 @@ test('TransactionsMachine distinguishes keys of all JSON types', () => {
   );
 });
 
-test('a transactions snapshot is unaffected by later appends, and a restored machine is independent', () => {
+test('a TransactionsMachine snapshot is unaffected by later appends, and a restored instance is independent', () => {
   const machine = new TransactionsMachine();
   machine.apply([append('k', 1), write('v', [5])]);
   const snapshot = machine.snapshot();

@@ -207,7 +207,7 @@ test('a leftover store.json.tmp does not make an existing store look new', async
   assert.deepEqual(segmentsIn(path), before);
 });
 
-test('recovery makes the last write durable, even if the page cache loses that write right after recovery has read it', async (t) => {
+test('FileStore recovery makes the last write durable even if that write was only in the page cache', async (t) => {
   const path = directory(t);
   const segment = join(path, '0000000001.wal');
   const entries = [command(1, 1, 'only in the cache, after a failed sync')];

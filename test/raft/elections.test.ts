@@ -487,7 +487,7 @@ test('a node partitioned from only the leader does not disrupt the cluster', () 
   assert.equal(leader.term, 1);
 });
 
-test('a node that bridges a partition stops supporting a leader without a quorum', () => {
+test('a node that reaches both sides of a partition helps to replace a leader that has lost its quorum', () => {
   // Partition {n1, n2} from {n4, n5}, with n3 connected to both sides. Then cut the link between n1 and n3.
   const cluster = TestCluster.of(five);
   cluster.elect('n1');

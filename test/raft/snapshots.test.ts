@@ -113,7 +113,7 @@ test('a snapshot transfer restarts from the beginning after the follower crashes
   assert.deepEqual(commandsOf(behind), commandsOf(leader));
 });
 
-test('a follower skips the snapshot bytes that it already has only if they start at the next expected offset', () => {
+test('a follower that receives a snapshot skips bytes it already has only at the next expected offset', () => {
   const { cluster, behind } = clusterWithLaggingNode();
   const receiving = () => behind.raft.save().snapshots.receiving;
   for (let i = 0; i < 40 && receiving() === null; i++) {

@@ -275,7 +275,7 @@ for (const [size, bytes] of [
   });
 }
 
-test('a delayed command is retried and applied once if evicting a later result made the session reject its sequence number', async () => {
+test('a delayed command whose sequence number the session no longer accepts is retried and applied once', async () => {
   const cluster = await withLeader(3, noResultCache);
   const { leader, follower } = leaderAndFollower(cluster);
   const late: SumMessage[] = [];

@@ -64,7 +64,7 @@ test('a small append is not relayed over a new route while a large append is que
   assert.equal(relayed('a', ['b'], 100), null);
 });
 
-test('a large message is relayed only on an established route, and is not copied to the direct link to test that link', () => {
+test('a large message is relayed only over an established route, and no copy is sent on the direct link', () => {
   const { time, direct, relayed } = setUp();
   assert.deepEqual([relayed('a', ['b'], 100), relayed('a', ['b'], 100_000)], ['bulk', null]);
   assert.equal(relayed('d', ['b'], 100_000), 'bulk', "another node's packet is always relayed");
@@ -74,7 +74,7 @@ test('a large message is relayed only on an established route, and is not copied
   assert.equal(relayed('a', ['b'], 100_000), null);
 });
 
-test('a large command result is relayed even over a new route, but is not copied to the direct link to test that link', () => {
+test('a large command result is relayed even over a new route, and no copy is sent on the direct link', () => {
   const { relayed } = setUp();
   assert.equal(relayed('a', ['b'], 100_000, 'forwardResponse'), 'bulk');
   assert.equal(relayed('a', [], 100_000, 'forwardResponse'), null);

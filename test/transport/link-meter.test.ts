@@ -70,7 +70,7 @@ test('after a reconnect, a link keeps its timeout until it has new RTT samples',
   assert.equal(meter.measures?.patienceMs, 2);
 });
 
-test('a peer is declared dead later if only one of its two connections is silent than if both are', () => {
+test('the dead-peer timeout is longer if only one of the two connections to a peer is silent', () => {
   const { meter } = meterAfter(1, 1);
   const verdicts = [
     meter.isPeerDead(2000, 2000),

@@ -119,7 +119,7 @@ test('the cluster page stops showing a link as cut once no messages have been se
   assert.deepEqual(faults, ['partition 1000-4500 messages are lost on n0 → n1']);
 });
 
-test("no partition is inferred if a message's receipt is sampled seconds after its send, or one sample before it", () => {
+test('the cluster page does not mistake a gap between the send and receive samples of a message for a partition', () => {
   for (const arrival of [3, 10]) {
     assert.deepEqual(
       infer(

@@ -172,7 +172,7 @@ test("lease renewals use the client's main connection if the server refuses a se
   assert.equal(lease.signal.aborted, false);
 });
 
-test('after lease renewals move to a new connection, the next write also opens a new one instead of using the idle one', async (t) => {
+test('after a lease renewal goes unanswered on a connection, the next write opens a new connection', async (t) => {
   const handlers: Handle[] = [() => {}];
   const link = await SlowLink.start(t, lowLatencyShape, {
     ...instantHandlers,

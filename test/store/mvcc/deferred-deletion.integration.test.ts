@@ -183,7 +183,7 @@ test('compacted versions are garbage-collected while a later deferred deletion i
   assert.ok(keyspace.collectedBytes > 0 && !keyspace.deferred.isEmpty);
 });
 
-test('a deferred deletion excludes keys that are put into its range later, and too many such keys slow down puts', () => {
+test('a deferred range deletion spares keys that are written later, and throttles puts if there are too many', () => {
   // When disk space is low, puts are not throttled.
   const disk = { availableBytesFor: () => -1, fileBytes: 0 };
   const keyspace = keyspaceInMemory(defaultThresholds, disk);
@@ -206,7 +206,7 @@ test('a deferred deletion excludes keys that are put into its range later, and t
   assert.deepEqual([deferred.isOverrun, deferred.remaining.length], [false, 2]);
 });
 
-test('many puts into the range of a deferred deletion start the deletion early, and each further put removes some keys', () => {
+test('many puts into a range whose deletion is deferred make the deletion start early', () => {
   const keyspace = keyspaceInMemory();
   for (let at = 100; at < 200; at++) runSync(keyspace.put(putOf(`a${at}`)));
   const { deferred, revision } = keyspace;

@@ -48,7 +48,7 @@ test('the test runner prints no failure summary when all tests pass', async (t) 
   assert.doesNotMatch(end.join('\n'), /failed/);
 });
 
-test('the test runner prints no listener warning for more than ten files', async (t) => {
+test('the test runner prints no MaxListenersExceededWarning when it runs more than ten files', async (t) => {
   const { status, stderr } = await reportOf(t, `test('right', () => {});`, 1000, {}, 11);
   assert.deepEqual({ status, stderr }, { status: 0, stderr: '' });
 });

@@ -24,7 +24,7 @@ test('SentMessages allows delayed and duplicated delivery, but only to the recip
   assert.throws(() => network.receive('n3', vote(1)), SpecificationViolation);
 });
 
-test('SentMessages allows delivery of a message that it has no record of only if records of that term were evicted', () => {
+test('SentMessages rejects the delivery of an unrecorded message, unless the records of its term were evicted', () => {
   const network = new SentMessages(10);
   // Send enough messages to fill three generations of records, which evicts the first generation.
   for (let term = 1; term <= 25; term += 2) network.send(vote(term));

@@ -21,7 +21,7 @@ test('the log checker allows corruption reports only while injected corruption e
   }
 });
 
-test('the log checker allows a member to report a rewritten corrupt file after the injected corruption has ended', () => {
+test('the log checker allows a member to log the repair of a file after the corruption fault has ended', () => {
   const repair = line('a damaged file is written again', { cause: 'data/n1/lock is damaged: cut' });
   assert.deepEqual(checkMemberLog('n1', [corruptionMarker, logMarkers.repaired, repair]), []);
 });

@@ -80,7 +80,7 @@ test('a member keeps running on a full disk, exits on I/O errors, and recovers o
   assert.deepEqual(members.violations, []);
 });
 
-test('after a disk fault has ended, an exit is allowed only if the member logged an I/O error', () => {
+test('the store test attributes the exit of a member to a disk fault only if the member logged a fatal I/O error', () => {
   const isDiskExit = (level: string, reason: string) =>
     isFatalDiskError(JSON.stringify({ level, reason }));
   assert.ok(isDiskExit('fatal', 'EIO: i/o error, fsync'));

@@ -76,7 +76,7 @@ test('the store test reports members that never list their client URLs, and stop
   assert.equal(areListed.mock.callCount(), callCount);
 });
 
-test('store test timeouts exclude time during which the machine is suspended', async () => {
+test('store test timeouts exclude time during which the host is suspended', async () => {
   const timers: (() => void)[] = [];
   const after = (_: number, action: () => void): (() => void) => {
     timers.push(action);

@@ -91,7 +91,7 @@ test('network overloads alternate with normal periods, and the fault phase ends 
   assert.deepEqual(seen, [...expected, '3000 overload end']);
 });
 
-test('nodes that send extra messages in response to late ones pass the simulation, except under a network overload', async () => {
+test('the simulator needs a network overload to detect nodes that answer late messages with extra traffic', async () => {
   assert.equal(
     (await run(amplifyingSystem, planWith({ ...overloads, overloadMs: 0 }))).violation,
     null,
@@ -145,7 +145,7 @@ test('25 nodes recover from a stall of 8 s on a network of 250 messages a second
   assert.equal((await simulate({ seed: 1, faults, plan })).violation?.rule, undefined);
 });
 
-test('nodes that send extra messages only after long delays pass under a network overload, but fail after a stall', async () => {
+test('the simulator needs a network stall to detect nodes that send extra traffic only after long delays', async () => {
   const slowAmplifyingSystem = withResends((event) =>
     event !== 'tick' && event.delayMs > 2000 ? 2 : 0,
   );

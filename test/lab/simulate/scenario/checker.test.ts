@@ -104,7 +104,7 @@ test('the scenario checker records a failed assertion of the core as a violation
   assert.deepEqual(checker.violation, { by: 'core', rule: 'it cannot be', node: 'n1', detail: '' });
 });
 
-test('the scenario checker records any other exception from the core as a violation', () => {
+test('the scenario checker records an unexpected exception from the core as a violation', () => {
   const { step } = Raft.prototype;
   Raft.prototype.step = () => {
     throw new RangeError('too far');

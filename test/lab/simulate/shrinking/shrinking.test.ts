@@ -103,7 +103,7 @@ const runCounter: RunPlan = ({ seed, faults, ...plan }, options) =>
   });
 
 deepTest(
-  'a failure caused by a state machine bug is reported with a small plan and its last events, but no script',
+  'explainFailure reports a state machine bug with a smaller plan and the last events, but no scenario script',
   async () => {
     const settings = { snapshotEntries: 6, trailingEntries: 0 };
     const plan = drawPlan(4, {

@@ -32,7 +32,7 @@ async function assertUsesExemption(exemption: Exemption, overrides: PlanOverride
 }
 
 integrationTest(
-  'in the simulator, a diverged member repairs itself once a member that was added but never started is started',
+  'in the simulator, a diverged member repairs itself once a newly added member finally starts',
   () =>
     assertUsesExemption('absentMember', {
       ...selfRepairPlan,
@@ -46,7 +46,7 @@ integrationTest(
 );
 
 integrationTest(
-  'a member that is corrupted before it has joined can join with an empty directory',
+  'a new member whose files are corrupted before it joins can still join with an empty directory',
   (t) => {
     const { startSpare } = Cluster.prototype;
     // The new member is cut off as soon as it has files, so the cluster does not learn of its directory.

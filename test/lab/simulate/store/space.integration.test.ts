@@ -64,7 +64,7 @@ test('the store simulator detects puts being rejected when only one member has a
   assert.match(await firstViolation(overrides, 5), /^a faulty minority never blocks the majority/);
 });
 
-test('the store simulator detects a write size estimate that omits the data that writes copy at feature level 0', async (t) => {
+test('the store simulator detects a write that uses more disk space than was reserved at feature level 0', async (t) => {
   const overrides: PlanOverrides = {
     firstLevel: 0,
     steps: repeat(5, 'fill'),

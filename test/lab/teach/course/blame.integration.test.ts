@@ -11,7 +11,7 @@ for (const mistake of mistakes.filter(({ stage }) => stage <= 11)) {
   test(`course stage ${stage} reports ${rule} if ${name}`, () => assertReportsRule(mistake));
 }
 
-test('for each rule that the grader checks on a single node, some seeded mistake violates it in the stage that introduces it', () => {
+test('every course rule for a single node is violated by a seeded mistake in the stage that introduces the rule', () => {
   const uncovered = Object.values(rules).filter(
     ({ name, stage }) => !mistakes.some((it) => it.rule === name && it.stage === stage),
   );

@@ -69,7 +69,7 @@ test('the grader fails a process whose total stdout exceeds 128 MB', async () =>
   }, /128 MB on stdout/);
 });
 
-test('the grader attributes output after sync_ok to a timer or thread', async () => {
+test('the grader blames a timer or thread when a node prints output after sync_ok', async () => {
   const { node } = start(`read a; printf '%s\\n' '${syncOk(1)}' '${save}'; cat >/dev/null`);
   await node.deliver([init]);
   await assert.rejects(node.deliver([tick]), /time-is-a-message/);

@@ -82,7 +82,7 @@ test('identical concurrent logins share one hash, but different passwords and la
   assert.deepEqual(hashed, ['ann', 'guess', 'ann']);
 });
 
-test('logins of unknown users share no hash, because the timing would reveal that they do not exist', async () => {
+test('each login of an unknown user computes its own password hash, so timing does not reveal that the user is unknown', async () => {
   const { clock, queue, hashed, callOf } = setUp();
   for (const user of users(2)) void queue.check(queue.callerOf(callOf()), user, 'guess', '');
   await clock.advance(200);

@@ -133,7 +133,7 @@ test('a corrupt log is quarantined inside --wal-dir, and wal verify finds it fro
   assert.match(stdout, /0000000001\.wal.*byte \d+/);
 });
 
-test('a corrupt voter in a two-member cluster does not promise self-repair, and each remedy that it suggests works', async () => {
+test('a corrupt voter in a two-member cluster suggests working remedies instead of promising self-repair', async () => {
   const members = await startWithKeys(2, ['--rejoin']);
   const state = join(members.dataOf(1), 'cluster.json');
   await members.kill(1);

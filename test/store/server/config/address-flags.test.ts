@@ -70,7 +70,7 @@ test("etcd's default --initial-cluster works with any member name", () => {
   assert.deepEqual([...initialCluster], [['x', ['http://h:1']]]);
 });
 
-test('a member that listens at 0.0.0.0 advertises the address of its machine', () => {
+test('a member that listens at 0.0.0.0 advertises the address of its host', () => {
   const flags = parse(
     '--listen-client-urls=http://0.0.0.0:1',
     '--listen-peer-urls=http://0.0.0.0:2',

@@ -122,7 +122,7 @@ test('--force-new-cluster preserves the pending revision bump of a restore', asy
   }
 });
 
-test("the pointer file stores the WAL directory's path, as a relative path if it is inside the data directory", async () => {
+test('the log-directory file stores a relative path if the WAL directory is inside the data directory', async () => {
   const data = copyOfFixture();
   mkdirSync(join(data, 'wal'));
   moveLog(data, join(data, 'wal'));

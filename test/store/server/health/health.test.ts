@@ -92,7 +92,7 @@ test('a member reports that it is waiting for the cluster to bootstrap', async (
   assert.match(textOf('leader'), /not admitted to a cluster yet.*not bootstrapped/);
 });
 
-test("with one of three voters wiped, quorum loss is reported only if another voter's promotion is still in progress", async () => {
+test('wiping one of three voters is reported as quorum loss only if the joint configuration needs that voter', async () => {
   const { clock, textOf, status, guard } = setUp();
   status.leader = null;
   guard.hasLostData = (node) => node === 'b';
@@ -165,7 +165,7 @@ test('if all disks are equally slow, the leader keeps leadership, stays ready, a
   assert.deepEqual([transfers, lines], [[], ['warn: the disk is slow']]);
 });
 
-test('a leader with a stalled disk keeps leadership if the disks of its followers stall one entry later', async () => {
+test('a leader with a stalled disk keeps leadership if its followers have also stopped persisting entries', async () => {
   const { clock, status, transfers, failing } = setUp();
   status.commitIndex = ++status.lastIndex;
   await clock.advance(500);

@@ -186,7 +186,7 @@ test('renewals of short leases are not written to the log, and those of long one
 });
 
 integrationTest(
-  'no lease expires early, despite elections, restarts and earlier versions',
+  'no lease expires early, despite elections, restarts and leaders that run an earlier version',
   async () => {
     for (let seed = 1; seed <= 5; seed++) {
       const random = createRandom(seed);

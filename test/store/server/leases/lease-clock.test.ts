@@ -95,7 +95,7 @@ test('a lease renewal that is late by less than a round trip still succeeds', as
   assert.equal(keyspace.leases.size, 0);
 });
 
-test('a long lease is renewed for only one minute until its renewal commits, and repeated renewals share one log entry', async () => {
+test('renewals of a long lease share one log entry, and grant only one minute until that entry commits', async () => {
   const { clock, commands, leaseClock, grant } = start(() => wait(clock, 10_000).then(() => true));
   leaseClock.lead(1);
   await clock.advance(10_010);

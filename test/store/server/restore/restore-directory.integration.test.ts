@@ -133,7 +133,7 @@ test('restore never picks the backups of an accidentally bootstrapped empty clus
   await assert.rejects(directory.restore(), new RegExp(`2 clusters.*${other}.*${real}`, 's'));
 });
 
-test('restore prefers the backups of a restored cluster to those of its predecessor, and fails if the latter are newer', async () => {
+test('restore prefers backups of a restored cluster to those of the cluster it replaced, and fails if those are newer', async () => {
   const directory = new BackupDirectory();
   await directory.addScheduled('a', 1, 5);
   const successor = await directory.addScheduled('b-restored', 2, 50);

@@ -369,7 +369,7 @@ async function withTinyValuesDeleted(flags: readonly string[]) {
   return { cluster, load, isTaken: isPutAccepted };
 }
 
-test('a put is accepted on a full disk if compacting the tombstones requires a new revision', async () => {
+test('a full disk still accepts a put if a new revision is needed before tombstones can be compacted', async () => {
   const { cluster, load, isTaken: isPutAccepted } = await withTinyValuesDeleted([]);
   await load.compact();
   await cluster.advance(10_000);
@@ -443,7 +443,7 @@ test('a member that is waiting for disk space can still shut down', async () => 
   await cluster.until('shutdown', () => small.process !== process);
 });
 
-test('a member that urgently needs a snapshot appends a no-op only if its log has not grown since the last snapshot', async (t) => {
+test('a member does not append a no-op to force a snapshot if its log has grown since the last snapshot', async (t) => {
   const { small, load } = await startCluster(1);
   const member = memberAt(small);
   const renew = member.renewSnapshot.bind(member);

@@ -44,7 +44,7 @@ test('the etcd migration report counts rejected writes by reason', async () => {
   assert.deepEqual(await rejectedWritesIn('back-from-3.6'), {});
 });
 
-test('if etcd ran a backup of this store with authentication off, migrating back leaves authentication off', async () => {
+test('authentication stays off when data that etcd served without authentication is migrated back to the store', async () => {
   const database = join(recordedEtcd('back-from-3.6').data, 'member/snap/db');
   const { findings } = await runRestore(database, '--data-dir', newDirectory());
   assert.match(findings.map(({ text }) => text).join(), /is off, as in etcd.*etcdctl auth enable/);

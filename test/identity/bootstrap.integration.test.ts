@@ -45,7 +45,7 @@ test('a member that starts after bootstrap is admitted only once a majority has 
   assert.ok(await scenario.write(n3, 'y'));
 });
 
-test('two of five members cannot admit a new data directory, even if one of them is the leader', async () => {
+test('a node with an empty disk cannot join while only two of five members run, even if one is the leader', async () => {
   const scenario = new Scenario();
   const [n1, n2, n3, n4] = scenario.createFiveHosts();
   await scenario.start(n1, n2, n3);

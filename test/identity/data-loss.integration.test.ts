@@ -82,7 +82,7 @@ test('a restarted follower still detects a peer whose data directory was rolled 
   assert.equal(await scenario.read(behind), 'first-a seen precious');
 });
 
-test('members that made progress on rolled-back data directories stay isolated from the up-to-date member', async () => {
+test('members that accepted writes after their disks were rolled back stay isolated from the up-to-date member', async () => {
   for (const lostWrites of [1, 5]) {
     const scenario = new Scenario();
     const machines = await scenario.cluster();
@@ -161,7 +161,7 @@ test("a member's previous incarnation is rejected if it returns after being repl
   assert.match(admissionStatusOf(member), /another directory has taken the place/);
 });
 
-test('a rejoining initial member does not elect itself using the first configuration in its log', async () => {
+test('a wiped node that was once the only voter does not elect itself while it rejoins the cluster', async () => {
   const scenario = new Scenario();
   const machines = scenario.createThreeHosts();
   const [n1, n2] = machines;

@@ -129,7 +129,7 @@ test('a reused process ID does not keep the directory lock held', async (t) => {
   await lock.release();
 });
 
-test('a live process of an earlier version holds the directory lock without a socket', async (t) => {
+test('the directory lock respects a running holder from an earlier version, which has no lock socket', async (t) => {
   const path = lockFile(t);
   const child = spawn('sleep', ['1000']);
   t.after(() => child.kill('SIGKILL'));

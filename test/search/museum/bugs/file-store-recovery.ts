@@ -221,7 +221,7 @@ export const fileStoreRecovery: readonly SeededBug[] = [
     caughtBy: {
       stories:
         'persistence/directory-lock.test: ' +
-        'a live process of an earlier version holds the directory lock without a socket',
+        'the directory lock respects a running holder from an earlier version, which has no lock socket',
     },
   },
   {

@@ -76,7 +76,7 @@ export const identity: readonly SeededBug[] = [
     caughtBy: {
       [identityTests]:
         `${dataLossTests}: ` +
-        'members that made progress on rolled-back data directories stay isolated from the up-to-date member',
+        'members that accepted writes after their disks were rolled back stay isolated from the up-to-date member',
     },
   },
   {
@@ -89,7 +89,7 @@ export const identity: readonly SeededBug[] = [
     caughtBy: {
       [identityTests]:
         `${bootstrapTests}: ` +
-        'two of five members cannot admit a new data directory, even if one of them is the leader',
+        'a node with an empty disk cannot join while only two of five members run, even if one is the leader',
     },
   },
   {
@@ -100,7 +100,7 @@ export const identity: readonly SeededBug[] = [
     find: '    if (tracker.isCatchingUp(core)) return true;\n',
     replace: '',
     caughtBy: {
-      [identityTests]: `${dataLossTests}: a rejoining initial member does not elect itself using the first configuration in its log`,
+      [identityTests]: `${dataLossTests}: a wiped node that was once the only voter does not elect itself while it rejoins the cluster`,
     },
   },
   {

@@ -37,12 +37,12 @@ const topics: readonly Topic[] = [
   { title: 'Peers', names: /^raft_peer_|^raft_append_rejections_total$/ },
   {
     title: 'Links',
-    note: 'Only store members and library nodes export these, because Maelstrom nodes have no network connections.',
+    note: 'Only store members and library nodes export these metrics, because Maelstrom nodes have no network connections.',
     names: /^raft_link_/,
   },
   {
     title: 'Messages between nodes',
-    note: 'The types are those of [the protocol](../internals/protocol/README.md), in snake_case: `append_request`.',
+    note: 'The message types are those of [the protocol](../internals/protocol/README.md), in snake_case: `append_request`.',
     names: /^raft_(messages|append_batch)_/,
   },
   {
@@ -52,7 +52,7 @@ const topics: readonly Topic[] = [
   },
   {
     title: 'Requests',
-    note: 'Every workload exports these, labelled with its own request types, such as `send`, `poll` or `txn`. The table shows lin-kv.',
+    note: 'Every workload exports these metrics, labelled with its own request types, such as `send`, `poll` or `txn`. The table shows lin-kv.',
     names: /^kv_(requests|request|duplicate_requests)_/,
   },
   { title: 'The key-value store', note: 'Only lin-kv has these.', names: /^kv_/ },

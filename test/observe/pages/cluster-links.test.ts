@@ -29,7 +29,7 @@ test('traffic from just before a leader was isolated does not make its followers
   assert.deepEqual(minorityOf(history), ['n0']);
 });
 
-test('the cluster view mentions relaying only if a leader commits entries although it lacks two-way links to a majority', () => {
+test('the cluster view mentions relaying only for a leader that commits entries without two-way links to a majority', () => {
   const lessonsFor = (marks: string[], commitIndex: number, atMs = 500): string[] => {
     const first = {
       ...stateOf(someSample, 0),

@@ -83,7 +83,7 @@ test('clients fail over from a follower with a full disk', needsSmallDisk, async
   );
 
   await t.test(
-    'an out-of-service member refuses a new gRPC stream, so that the call fails as not started',
+    'an out-of-service member refuses a new gRPC stream, so the client knows that the call was never processed',
     async () => {
       const client = await GrpcClient.connect(port);
       const renewal = client.unary('/etcdserverpb.Lease/LeaseKeepAlive', new Uint8Array(0));

@@ -51,7 +51,7 @@ export const withSnapshots: readonly Replacement[] = [
     'index === this.snapshot.index ? this.snapshot.term : this.log.entryAt(index)',
   ],
   ['this.log.at(-1)?.term ?? 0', 'this.log.entries.at(-1)?.term ?? this.snapshot.term'],
-  after('Then they agree up to there.', 'if (prevLogIndex >= this.snapshot.index)'),
+  after('all earlier entries match too.', 'if (prevLogIndex >= this.snapshot.index)'),
   before('      // Keep matching entries', 'if (index <= this.snapshot.index) continue;'),
   before(
     "      case 'read':",

@@ -135,10 +135,7 @@ export const heartbeats: readonly ClassicMistake[] = [
     stage: 4,
     rule: 'refuse-stale-leader',
     replacements: [
-      before(
-        '    // 1. Refuse the leader',
-        "if (this.role === 'candidate') this.role = 'follower';",
-      ),
+      before('    // 1. Reject a leader', "if (this.role === 'candidate') this.role = 'follower';"),
     ],
   },
   {
@@ -147,7 +144,7 @@ export const heartbeats: readonly ClassicMistake[] = [
     stage: 4,
     rule: 'refuse-stale-leader',
     replacements: [
-      before('    // 1. Refuse the leader', "if (this.role === 'leader') this.role = 'follower';"),
+      before('    // 1. Reject a leader', "if (this.role === 'leader') this.role = 'follower';"),
     ],
   },
   {

@@ -184,7 +184,7 @@ export const repairing: readonly ClassicMistake[] = [
     stage: 5,
     rule: 'store-entries',
     replacements: [
-      before('    // 2. Refuse unless', 'if (prevLogIndex > this.log.length + 1) this.log.pop();'),
+      before('    // 2. Reject unless', 'if (prevLogIndex > this.log.length + 1) this.log.pop();'),
     ],
   },
   {

@@ -39,10 +39,7 @@ export const clients: readonly ClassicMistake[] = [
     stage: 9,
     rule: 'forward-to-leader',
     replacements: [
-      before(
-        '    // 1. Refuse the leader',
-        'if (term < this.currentTerm) this.leaderId = leaderId;',
-      ),
+      before('    // 1. Reject a leader', 'if (term < this.currentTerm) this.leaderId = leaderId;'),
     ],
   },
   {

@@ -379,10 +379,7 @@ export const preVotes: readonly ClassicMistake[] = [
     breaks: 'have not heard from a leader within',
     stage: 14,
     rule: 'grant-pre-vote',
-    replacements: [
-      ...withPreVote,
-      before('    // 1. Refuse the leader', 'this.heardAt = this.now;'),
-    ],
+    replacements: [...withPreVote, before('    // 1. Reject a leader', 'this.heardAt = this.now;')],
   },
   {
     name: 'a granted pre-vote raises the term',

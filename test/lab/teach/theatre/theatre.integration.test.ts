@@ -176,7 +176,7 @@ test(
         await page.click('#do-next');
         await page.click('#do-next');
         await page.until(`document.querySelector('.sky').childElementCount === 0`);
-        assert.match(await nodeLabel(page, 'n3'), /term 1; vote for n1/);
+        assert.match(await nodeLabel(page, 'n3'), /term 1; voted for n1/);
         await press(page, 'ArrowLeft');
         await press(page, 'ArrowRight');
         await page.evaluate(`document.querySelector('[data-node="n2"]').focus()`);

@@ -58,7 +58,7 @@ test('a running leader repairs its corrupt log, and the same RaftNode object kee
     }
   };
   const writing = Promise.all([write(), write(), write()]);
-  await until('a has healed', () => {
+  await until('a has repaired itself', () => {
     assert.deepEqual(
       [a.commandVersion, a.status().haltReason, cluster.probe('a', 'livez')],
       [2, null, ''],
@@ -126,9 +126,9 @@ test('startNode names a corrupt file and suggests rejoinAs, and the node repairs
   assert.ok(existsSync(join(directory, 'notes.txt')));
 
   await cluster.corruptLog('c');
-  await cluster.untilReported('c', /Replace the disk.* healed 3 times.*delete .*damaged$/);
+  await cluster.untilReported('c', /Replace the disk.* repaired itself 3 times.*delete .*damaged$/);
   assert.equal(await cluster.nodeOf('c').command(1, longTimeout), 7);
-  await assert.rejects(cluster.start('c', rejoining), refusalWith(/healed 3 times/));
+  await assert.rejects(cluster.start('c', rejoining), refusalWith(/repaired itself 3 times/));
   await rm(join(directory, 'damaged'), { recursive: true });
   assert.equal(await (await cluster.start('c', rejoining)).query('sum', longTimeout), 7);
 });

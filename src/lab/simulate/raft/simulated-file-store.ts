@@ -48,9 +48,10 @@ export class SimulatedFileStore<Command> implements NodeLogStore<Command> {
   #isLost = false;
 
   constructor(options: SimulatedFileStoreOptions<Command>) {
+    const { clock, random, faults, onTurn } = options;
     this.#options = options;
-    this.#faults = options.faults;
-    this.#disk = new SimulatedDisk(options);
+    this.#faults = faults;
+    this.#disk = new SimulatedDisk({ clock, random, faults, onOperationDone: onTurn });
   }
 
   setFaults(faults: FileFaults): void {

@@ -23,7 +23,7 @@ function write(...indices: readonly number[]): StoreWrite<string> {
 
 const defaultFaults: FileFaults = { ...noFaults, files: 1, segmentBytes: 4096 };
 
-function create(faults: Partial<FileFaults> = {}, seed = 1) {
+function create(faults: Partial<FileFaults> = {}, seed = 1, onTurn = (): void => {}) {
   const clock = new VirtualClock();
   const durable: number[] = [];
   const events: string[] = [];
@@ -39,7 +39,7 @@ function create(faults: Partial<FileFaults> = {}, seed = 1) {
     },
     onBroken: (rule, detail) => events.push(`${rule}: ${detail}`),
     onFailedStart: () => events.push('did not start'),
-    onTurn() {},
+    onTurn,
   });
   /** Loads the store. Returns its entry indices, an error message, or null if loading never finishes. */
   const load = async (
@@ -74,6 +74,13 @@ test('SimulatedFileStore recovers acknowledged writes after a crash', async () =
   store.crash();
   assert.deepEqual(await load(), [1, 2]);
   assert.deepEqual(durable, [1, 2]);
+});
+
+test('SimulatedFileStore lets promise callbacks run after each disk operation of a load', async () => {
+  let turns = 0;
+  const { load } = create({ diskMs: 10 }, 1, () => turns++);
+  assert.deepEqual(await load(), []);
+  assert.ok(turns > 3, `only ${turns} turns`);
 });
 
 test('after a crash, SimulatedFileStore reports surviving writes as durable even if they were never acknowledged', async () => {

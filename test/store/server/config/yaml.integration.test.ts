@@ -102,7 +102,7 @@ test('the YAML parser agrees with the yaml package on documents that the package
   for (let round = 0; round < rounds; round++) {
     const text = documentOf(random);
     const [found, expected] = [parseWithOurs(text), parseWithReference(text)];
-    if (found instanceof YamlError || expected === null) continue;
+    if (found instanceof YamlError || expected === null || differsFromEtcd.test(text)) continue;
     assert.deepEqual(found, expected, JSON.stringify(text));
     read++;
   }

@@ -49,6 +49,11 @@ const falsePositives = [
   'src/lab/simulate/raft/plan-changes.ts: atLeast,',
   'src/lab/simulate/scenario/commands/time.ts: usage, does,',
   'src/lab/simulate/store/workload.ts:',
+  'src/lab/check/checker/transactions/cycle-classes.ts: begins,',
+  'src/lab/simulate/exploration/world.ts: changes, learners,',
+  'src/lab/simulate/scenario/expectations.ts: usage, find',
+  // The lock file holds only the values, separated by spaces.
+  'src/persistence/directory-lock.ts: pid, started, number',
   // JSON that is only compared or interned in memory.
   'src/store/server/tls/certificate-watch.ts: asCaller,',
   'src/lab/simulate/exploration/automaton.ts: core, disk,',

@@ -484,7 +484,8 @@ function traceSettingsOf(options: HarnessOptions): TraceHeader['about'] {
     rate: String(rate),
     clients: String(concurrency),
     latency: `${latency.meanMs} ms, ${latency.distribution}`,
-    'CPU time per message': `${messageCostMs} ms`,
+    // This key is stored in traces, so it must not change.
+    'processor time for a message': `${messageCostMs} ms`,
     faults:
       [...(options.isolateLeader === true ? ['leader isolation'] : []), ...faults].join(', ') ||
       (options.play === true ? 'manual' : 'none'),

@@ -1,30 +1,55 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { VirtualClock } from '../../src/lab/model/time/virtual-clock.ts';
-import { asNodeId } from '../../src/raft/index.ts';
+import { asNodeId, type NodeId } from '../../src/raft/index.ts';
 import { RelayingTransport } from '../../src/replica/relaying/relaying-transport.ts';
 
-test('a node whose latency is too high to finish a link probe still stops routing through a crashed relay', () => {
-  const [far, leader, dead] = [asNodeId('far'), asNodeId('leader'), asNodeId('dead')];
-  const hops: string[] = [];
+const [far, leader, relay] = [asNodeId('far'), asNodeId('leader'), asNodeId('relay')];
+
+/** A node that has just learned that it reaches the leader only through the relay. */
+function relayedNode() {
+  const hops: NodeId[] = [];
+  const losses: NodeId[] = [];
   const transport = new RelayingTransport<never, string>({
     id: far,
-    nodes: [far, leader, dead],
+    nodes: [far, leader, relay],
     clock: new VirtualClock(),
     life: 1,
     sendOver: (to, { kind }) => kind !== 'survey' && hops.push(to),
     encode: String,
     decode: () => null,
     deliver() {},
-    onLost() {},
+    onLost: (peer) => losses.push(peer),
   });
-  for (const word of [
-    { number: 1, heard: { leader: [dead], dead: [far] } },
-    { number: 2, heard: { leader: [] } },
-    { number: 3, heard: { leader: [] } },
-  ]) {
-    transport.receive(leader, { kind: 'survey', word });
-    transport.carry(leader, 'an answer');
+  const receiveProbe = (number: number, heard: Record<string, NodeId[]>): void =>
+    transport.receive(leader, { kind: 'survey', word: { number, heard } });
+  /** Sends a message to the leader. Returns its first hop, and the losses reported since the last call. */
+  function send() {
+    transport.carry(leader, 'a message');
+    return { hop: hops.pop(), losses: losses.splice(0) };
   }
-  assert.deepEqual(hops, [dead, dead, leader]);
+  receiveProbe(1, { leader: [relay], relay: [far] });
+  assert.deepEqual(send(), { hop: relay, losses: [leader] });
+  return { transport, receiveProbe, send };
+}
+
+test('a node whose latency is too high to finish a link probe still abandons a crashed relay, and reports lost messages', () => {
+  const { receiveProbe, send } = relayedNode();
+  receiveProbe(2, { leader: [] });
+  assert.deepEqual(send(), { hop: relay, losses: [] });
+  receiveProbe(3, { leader: [] });
+  assert.deepEqual(send(), { hop: leader, losses: [leader] });
+});
+
+test('a node abandons a relay that is removed from the cluster, and reports lost messages', () => {
+  const { transport, send } = relayedNode();
+  transport.remove(relay);
+  assert.deepEqual(send(), { hop: leader, losses: [leader] });
+});
+
+test('a stopped transport reports no lost messages when its relay is removed', () => {
+  const { transport, send } = relayedNode();
+  transport.stop();
+  transport.remove(relay);
+  assert.deepEqual(send().losses, []);
 });

@@ -105,13 +105,13 @@ export class RelayingTransport<Message extends Addressed, Payload> {
     this.#nodes.splice(at, 1);
     for (const peer of this.#peers.values()) cancelPathSwitch(peer);
     this.#peers.delete(node);
+    if (this.#isStopped) return;
     const peers = [...this.#peers.values()];
-    // Reset the routes that pass through the removed node.
-    for (const peer of peers) if (peer.path.includes(node)) peer.path = [peer.id];
+    for (const peer of peers) if (peer.path.includes(node)) this.#revertToDirectLink(peer);
     // If the cluster has shrunk enough to use link probes, start one. Small clusters have no other way to recheck
     // suspected peers and relay routes.
     const needsProbe = peers.some((peer) => peer.isSuspected || !isDirect(peer));
-    if (wasLarge && needsProbe && !this.#isStopped) this.#prober.begin();
+    if (wasLarge && needsProbe) this.#prober.begin();
   }
 
   /** Whether the node is believed to be reachable in both directions. */
@@ -324,8 +324,14 @@ export class RelayingTransport<Message extends Addressed, Payload> {
     const { probe } = this.#prober;
     for (const peer of this.#peers.values()) {
       const isDead = peer.path.some((node) => node !== peer.id && !probe.isParticipant(node));
-      if (isDead && probe.isLinkUp(peer.id, this.#options.id)) peer.path = [peer.id];
+      if (isDead && probe.isLinkUp(peer.id, this.#options.id)) this.#revertToDirectLink(peer);
     }
+  }
+
+  /** Abandons a route whose relay is gone. The messages in transit on it are lost. */
+  #revertToDirectLink(peer: Peer): void {
+    peer.path = [peer.id];
+    this.#reportLoss(peer);
   }
 
   /** Marks a suspected peer as reachable. If its direct link works in both directions, also raises its timeout. */

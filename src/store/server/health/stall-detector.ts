@@ -11,7 +11,7 @@ import { hasQuorum, membersOf, type RaftStatus } from '../../../raft/index.ts';
 import type { Clock } from '../../../replica/index.ts';
 import type { Peers } from '../cluster/peers.ts';
 import type { Member } from '../member/member.ts';
-import { quorumWaitMs } from '../member/timeouts.ts';
+import { quorumWaitMs, roundTripMs } from '../member/timeouts.ts';
 import { wait } from '../pauses.ts';
 import type { Intake } from '../space/intake.ts';
 import { type LogDiskMonitor, pollMs } from './log-disk-monitor.ts';
@@ -20,10 +20,11 @@ import { type LogDiskMonitor, pollMs } from './log-disk-monitor.ts';
 const stallElectionTimeouts = 3;
 
 /**
- * Peers are notified after a probe read makes no progress for this long. The value is the same on all members, unlike
- * their election timeouts.
+ * Peers are notified after a probe read makes no progress for `ms`, and for as many round trips as a healthy read may
+ * take. If healthy members on a slow network sent notices, every stall would look cluster-wide. The limit does not
+ * depend on the election timeout, which may differ between members.
  */
-const notifyAfterMs = 2 * pollMs;
+const notifyAfter = { ms: 2 * pollMs, roundTrips: 3 };
 
 /** A new stall within this time after a recovery counts as a recurrence of the previous stall. */
 const relapseWindowMs = 60_000;
@@ -132,7 +133,8 @@ export class StallDetector {
     if (!isAlone) this.isStalled = false;
     else if (this.#stalledAloneMs >= stallElectionTimeouts * quorumWaitMs(member))
       this.isStalled = true;
-    if (this.#waitedMs < notifyAfterMs) return;
+    if (this.#waitedMs < Math.max(notifyAfter.ms, notifyAfter.roundTrips * roundTripMs(member)))
+      return;
     for (const node of membersOf(status.membership)) if (node !== member.node) notify(node);
   }
 

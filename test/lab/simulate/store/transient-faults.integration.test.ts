@@ -61,6 +61,28 @@ test('the store simulator detects members that all stop serving when every disk 
   );
 });
 
+/** Returns the first violation that a fault causes in a three-member cluster whose round trips all take 600 ms. */
+function firstViolationOnSlowLinks(fault: TransientFault, electionMs: number): Promise<string> {
+  const link = { roundTripMs: 600, bitsPerSecond: 1e8, loss: 0 };
+  const links = new Map(['n1-n2', 'n1-n3', 'n2-n3'].map((name) => [name, link]));
+  const overrides = { network: { links, electionMs }, transientFaults: [fault] };
+  return firstViolation(overrides, isDeep ? 3 : 1);
+}
+
+for (const electionMs of [0, 1000]) {
+  const network = `a 600 ms round trip and ${electionMs === 0 ? 'an adaptive' : 'a fixed'} election timeout`;
+
+  test(`a member with a frozen disk goes out of service, with ${network}`, async () => {
+    const fault = { kind: 'a frozen disk', target: 'follower', restarts: false } as const;
+    assert.equal(await firstViolationOnSlowLinks(fault, electionMs), 'nothing');
+  });
+
+  test(`the members stay in service if all their disks are slow, with ${network}`, async () => {
+    const fault = { kind: 'a slow disk', target: 'all', restarts: false } as const;
+    assert.equal(await firstViolationOnSlowLinks(fault, electionMs), 'nothing');
+  });
+}
+
 const kind = 'a rolling replacement';
 
 for (const keepsDisks of [true, false])

@@ -402,7 +402,7 @@ deepTest('the theatre finds scenarios by keyword search', { skip }, () =>
     await page.click('#do-choose');
     await page.evaluate(`(() => {
       const search = document.querySelector('dialog input[type=search]');
-      search.value = 'bridge loyal';
+      search.value = 'bridge abandons';
       search.dispatchEvent(new Event('input'));
     })()`);
     await page.click('dialog .rule');

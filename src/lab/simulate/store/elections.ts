@@ -53,6 +53,7 @@ export class ElectionChecker {
     const faulty = machines.filter(({ name, isVoter }) => isVoter && this.#activeFaults.has(name));
     if (this.#activeFaults.has(leader.name) || 2 * faulty.length >= minVoters) return;
     if (this.isFull(leader)) return void this.#world.recordExemption('fullLeader');
+    if (isSlowToApply(leader)) return void this.#world.recordExemption('slowLeader');
     const isFailover =
       this.#formerLeader !== null && this.#activeFaults.has(this.#formerLeader.name);
     if (isFailover && !this.#informed.has(first))
@@ -60,4 +61,14 @@ export class ElectionChecker {
     const detail = `${first.name} begins term ${term}, although ${leader.name} and a quorum have no fault`;
     this.#world.fail('no unnecessary election is held', detail);
   }
+}
+
+/**
+ * Whether a member went out of service while it was applying an entry. With a tiny cache and the slow event loop of a
+ * busy member, deleting a few hundred keys can take seconds.
+ */
+function isSlowToApply({ isBusy, process }: Machine): boolean {
+  if (!isBusy || process?.member?.outage !== 'stalled') return false;
+  const { appliedIndex, commitIndex } = process.member.replica.status();
+  return appliedIndex < commitIndex;
 }

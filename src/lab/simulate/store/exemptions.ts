@@ -22,6 +22,8 @@ export const exemptions = {
     'the liveness test allows extra time to set up a relay around a slow or lossy link to the leader',
   unheardWinner:
     'after a faulty leader is replaced, a member campaigns before it has heard from the new leader',
+  slowLeader:
+    'a busy leader transfers leadership, because it takes seconds longer than its followers to apply an entry',
   // Exemptions for disk failures and corruption.
   failedWrite: 'a member exits after EIO from a write or a sync',
   failedRead: 'startup fails after EIO from a read',
@@ -47,6 +49,8 @@ export const exemptions = {
     "an operator adds space, because the leader's SSTables do not fit next to a member's own",
   longKeys:
     'a disk counts as full, because keys longer than 1/1000 of its size have enlarged the manifest',
+  quarantinedFiles:
+    'an operator deletes the quarantined files of a repair, because they keep a disk nearly full',
   tinyDiskFull:
     'a member fills a disk that is below the minimum supported size, and waits for free space',
   tinyDiskGrows:

@@ -3,6 +3,8 @@
  * protective mechanisms must not make the outage worse.
  */
 
+import { join } from 'node:path';
+import { damagedFolder } from '../../../startup/damaged-files.ts';
 import { putRequest, rangeRequest } from '../../../store/api/kv.ts';
 import { memberListResponse, memberUpdateRequest } from '../../../store/api/maintenance.ts';
 import { attemptAt } from './attempt.ts';
@@ -229,9 +231,21 @@ export class RecoveryTest {
         conditions.map(({ key, what, cause }) => ({ key, text: `${name}: ${what}: ${cause}` })),
       );
       if (open.length === 0) return;
+      for (const machine of this.#cluster.machines) this.#deleteQuarantinedFiles(machine);
       const late = open.find(({ key }) => world.clock.now() - sinceMs > lingeringMs(key));
       if (late) world.fail(rules.recovery, late.text);
     }
+  }
+
+  /** If a member warns that its disk is nearly full, deletes its quarantined files, as the manual advises. */
+  #deleteQuarantinedFiles({ name, volume, conditions }: Machine): void {
+    const { world } = this.#context;
+    const folder = join(volume.dataDir, damagedFolder);
+    if (!conditions.some(({ key }) => key === 'space:low')) return;
+    if (volume.namesIn(folder).length === 0) return;
+    world.log(`an operator deletes the quarantined files of ${name}`);
+    world.recordExemption('quarantinedFiles');
+    volume.remove(folder);
   }
 
   /**

@@ -58,8 +58,16 @@ class ChurnClient {
     this.#client = client;
   }
 
-  call(method: string, request: Uint8Array): Promise<Buffer> {
-    return this.#client.unary(`/${method}`, request, longTimeout);
+  /** Makes a call. A member on a slow machine may shed it, so this retries after a pause, as the manual advises. */
+  async call(method: string, request: Uint8Array): Promise<Buffer> {
+    for (;;) {
+      try {
+        return await this.#client.unary(`/${method}`, request, longTimeout);
+      } catch (error) {
+        if (!/too many requests/.test(String(error))) throw error;
+        await setTimeout(1000);
+      }
+    }
   }
 
   /** Opens a stream, and cancels it after its first response. */

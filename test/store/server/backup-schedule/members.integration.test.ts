@@ -74,7 +74,9 @@ test('scheduled backups continue after the leader fails, stop without a quorum, 
   await untilBackup(directory, 2);
   await members.kill(other);
   await members.untilLogged(last, /a backup is overdue/);
-  assert.match(await doctor(members, last), /"attention","what":"n\d: a backup is overdue"/);
+  // On a slow machine, that log line may stem from the failover, so wait for the warning to be current.
+  const warning = /"attention","what":"n\d: a backup is overdue"/;
+  while (!warning.test(await doctor(members, last))) await setTimeout(20);
   await members.kill(last);
   const restored = await Members.startFromBackup(2, directory);
   const client = await StoreClient.of(restored);

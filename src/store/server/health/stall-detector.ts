@@ -20,11 +20,13 @@ import { type LogDiskMonitor, pollMs } from './log-disk-monitor.ts';
 const stallElectionTimeouts = 3;
 
 /**
- * Peers are notified after a probe read makes no progress for `ms`, and for as many round trips as a healthy read may
- * take. If healthy members on a slow network sent notices, every stall would look cluster-wide. The limit does not
- * depend on the election timeout, which may differ between members.
+ * Peers are notified after a probe read makes no progress for this long. The value is the same on all members, unlike
+ * their election timeouts.
  */
-const notifyAfter = { ms: 2 * pollMs, roundTrips: 3 };
+const notifyAfterMs = 2 * pollMs;
+
+/** A healthy read may take this many round trips, so no time limit of the detector is shorter than that. */
+const readRoundTrips = 3;
 
 /** A new stall within this time after a recovery counts as a recurrence of the previous stall. */
 const relapseWindowMs = 60_000;
@@ -82,6 +84,15 @@ export class StallDetector {
     };
   }
 
+  get #healthyReadMs(): number {
+    return readRoundTrips * roundTripMs(this.#options.member);
+  }
+
+  /** The election timeout, or the duration of a healthy read if that is longer. */
+  get #readTimeoutMs(): number {
+    return Math.max(quorumWaitMs(this.#options.member), this.#healthyReadMs);
+  }
+
   #expireNotices(): void {
     for (const [node, ageMs] of this.#noticeAgesMs) {
       if (ageMs >= quorumWaitMs(this.#options.member)) this.#noticeAgesMs.delete(node);
@@ -119,7 +130,7 @@ export class StallDetector {
     const startMs = clock.now();
     const { kind } = await member.replica.submit(probe, Number.POSITIVE_INFINITY);
     // Only a fast probe read ends a stall. After a slow one, the member may lack the entries committed in the meantime.
-    if (this.isStalled) return kind === 'done' && clock.now() - startMs <= quorumWaitMs(member);
+    if (this.isStalled) return kind === 'done' && clock.now() - startMs <= this.#readTimeoutMs;
     // A probe that is shed under overload is no evidence of a stall.
     return kind === 'done' || !this.#isBehind(member.replica.status());
   }
@@ -131,10 +142,10 @@ export class StallDetector {
     this.#waitedMs = isWaiting ? this.#waitedMs + pollMs : 0;
     this.#stalledAloneMs = isAlone ? this.#stalledAloneMs + pollMs : 0;
     if (!isAlone) this.isStalled = false;
-    else if (this.#stalledAloneMs >= stallElectionTimeouts * quorumWaitMs(member))
+    else if (this.#stalledAloneMs >= stallElectionTimeouts * this.#readTimeoutMs)
       this.isStalled = true;
-    if (this.#waitedMs < Math.max(notifyAfter.ms, notifyAfter.roundTrips * roundTripMs(member)))
-      return;
+    // If healthy members on a slow network sent notices, every stall would look cluster-wide.
+    if (this.#waitedMs < Math.max(notifyAfterMs, this.#healthyReadMs)) return;
     for (const node of membersOf(status.membership)) if (node !== member.node) notify(node);
   }
 

@@ -58,7 +58,7 @@ test('the store test reports members that never list their client URLs, and stop
     bin,
     clients: 1,
     rate: 10,
-    timeLimitSeconds: 0.1,
+    timeLimitSeconds: 2,
     faults: [],
     nemesisIntervalSeconds: 1,
     seed: 1,

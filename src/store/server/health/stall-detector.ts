@@ -16,7 +16,10 @@ import { wait } from '../pauses.ts';
 import type { Intake } from '../space/intake.ts';
 import { type LogDiskMonitor, pollMs } from './log-disk-monitor.ts';
 
-/** A member is stalled after this many election timeouts. Streams that require a leader end earlier. */
+/**
+ * A member is stalled after this many election timeouts, or later on high-latency links. Streams that require a leader
+ * end earlier.
+ */
 const stallElectionTimeouts = 3;
 
 /**
@@ -25,7 +28,7 @@ const stallElectionTimeouts = 3;
  */
 const notifyAfterMs = 2 * pollMs;
 
-/** A healthy read may take this many round trips, so no time limit of the detector is shorter than that. */
+/** A healthy read may take this many round trips, so a probe read is never considered late before then. */
 const readRoundTrips = 3;
 
 /** A new stall within this time after a recovery counts as a recurrence of the previous stall. */

@@ -48,7 +48,7 @@ export function writeReport(report: StoreReport): readonly string[] {
     'history.jsonl',
     events.map((event) => JSON.stringify(event)),
   );
-  const found = violations.length === 0 || calls.length === 0 ? null : checkRegisters(calls);
+  const found = violations.length === 0 || events.length === 0 ? null : checkRegisters(calls);
   const requestEvents = callEvents(calls);
   const { messages: _, ...statistics } = computeStatistics(requestEvents, noMessages, [
     'read',

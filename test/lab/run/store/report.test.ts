@@ -48,17 +48,18 @@ function report(calls: readonly Call[], violations: readonly string[]) {
       endMs: 1000,
     });
     const read = (name: string): string => readFileSync(directory.file(name), 'utf8');
-    const { verdict } = checkHistory(readHistory(read('history.jsonl')));
-    const page = violations.length === 0 ? read('report.html') : read('counterexample.html');
-    return { text: lines.join('\n'), verdict, page };
+    const page = lines.length === 0 ? read('report.html') : read('counterexample.html');
+    return { text: lines.join('\n'), history: read('history.jsonl'), page };
   } finally {
     rmSync(store, { recursive: true });
   }
 }
 
+const verdictOf = (history: string): string => checkHistory(readHistory(history)).verdict;
+
 test('a valid store run gets a report, and a history that the register checker accepts', () => {
-  const { text, verdict, page } = report(correctCalls(), []);
-  assert.deepEqual([text, verdict], ['', 'valid']);
+  const { text, history, page } = report(correctCalls(), []);
+  assert.deepEqual([text, verdictOf(history)], ['', 'valid']);
   assert.match(page, /store: 3 members/);
 });
 
@@ -72,9 +73,24 @@ test('the counterexample of an invalid store run has only a few operations', () 
     writes: [],
     answer: { kind: 'ok', revision: 51, succeeded: true, values: ['40.0'] },
   };
-  const { text, verdict, page } = report([...correctCalls(), late], ['a read is old']);
-  assert.equal(verdict, 'invalid');
+  const { text, history, page } = report([...correctCalls(), late], ['a read is old']);
+  assert.equal(verdictOf(history), 'invalid');
   assert.match(text, /1 of 1 key, [2-5] operations/);
   assert.match(text, /It returned "40.0"; .* can only have held "48.0"/);
   assert.match(page, /a read is old|40\.0/);
+});
+
+test('an invalid store run gets a report even if its only request is a read without a response', () => {
+  const read: Call = {
+    id: 0,
+    startMs: 0,
+    endMs: 1000,
+    condition: null,
+    reads: ['a'],
+    writes: [],
+    answer: { kind: 'unknown' },
+  };
+  const { text, page } = report([read], ['the store accepts no writes']);
+  assert.equal(text, '');
+  assert.match(page, /the store accepts no writes/);
 });

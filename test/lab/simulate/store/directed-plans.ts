@@ -1,5 +1,6 @@
 /** Builds directed plans: fixed simulation plans that each provoke one situation, without relying on a lucky seed. */
 
+import type { Link } from '../../../../src/lab/model/network/wire.ts';
 import { perfectNetwork } from '../../../../src/lab/simulate/store/network.ts';
 import type { Plan, StepKind } from '../../../../src/lab/simulate/store/plan.ts';
 import { Rng } from '../../../../src/lab/simulate/store/rng.ts';
@@ -55,6 +56,12 @@ export function directedPlan(overrides: PlanOverrides, variant = 1): Plan {
     transientFaults: [],
     ...rest,
   };
+}
+
+/** Connects three members by identical links, which by default are fast and lose no packets. */
+export function identicalLinks(link: Partial<Link>): Map<string, Link> {
+  const fullLink = { roundTripMs: 0, bitsPerSecond: 1e8, loss: 0, ...link };
+  return new Map(['n1-n2', 'n1-n3', 'n2-n3'].map((name) => [name, fullLink]));
 }
 
 /** Runs variants of a plan until one fails. Returns the violated rule and its detail, or "nothing" if all pass. */

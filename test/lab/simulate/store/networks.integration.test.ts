@@ -12,15 +12,18 @@ import { SteadyClients } from '../../../../src/lab/simulate/store/steady-clients
 import { World } from '../../../../src/lab/simulate/store/world.ts';
 import { RelayingTransport } from '../../../../src/replica/index.ts';
 import { LeaseClock } from '../../../../src/store/server/leases/lease-clock.ts';
-import { directedPlan, firstViolation, type PlanOverrides } from './directed-plans.ts';
+import {
+  directedPlan,
+  firstViolation,
+  identicalLinks,
+  type PlanOverrides,
+} from './directed-plans.ts';
 
 /** Three members without faults, connected by identical links. */
 function planWith(link: Partial<Link>, largeValueBytes = 30_000): PlanOverrides {
-  const fullLink = { roundTripMs: 0, bitsPerSecond: 1e8, loss: 0, ...link };
-  const links = new Map(['n1-n2', 'n1-n3', 'n2-n3'].map((name) => [name, fullLink]));
   return {
     thresholds: { segmentBytes: 100_000, memtableBytes: 60_000 },
-    network: { links, electionMs: 0 },
+    network: { links: identicalLinks(link), electionMs: 0 },
     largeValueBytes,
   };
 }

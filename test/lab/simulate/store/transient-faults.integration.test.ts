@@ -14,7 +14,7 @@ import { LogDiskMonitor } from '../../../../src/store/server/health/log-disk-mon
 import { StallDetector } from '../../../../src/store/server/health/stall-detector.ts';
 import { Problems } from '../../../../src/store/server/log/problems.ts';
 import { isDeep } from '../../../support/tiers.ts';
-import { firstViolation, type PlanOverrides, repeat } from './directed-plans.ts';
+import { firstViolation, identicalLinks, type PlanOverrides, repeat } from './directed-plans.ts';
 
 /** Injects the fault into a three-member cluster, with several timings, and returns the first violation. */
 function firstViolationWith(fault: TransientFault, timings = isDeep ? 10 : 1): Promise<string> {
@@ -63,8 +63,7 @@ test('the store simulator detects members that all stop serving when every disk 
 
 /** Returns the first violation that a fault causes in a three-member cluster whose round trips all take 600 ms. */
 function firstViolationOnSlowLinks(fault: TransientFault, electionMs: number): Promise<string> {
-  const link = { roundTripMs: 600, bitsPerSecond: 1e8, loss: 0 };
-  const links = new Map(['n1-n2', 'n1-n3', 'n2-n3'].map((name) => [name, link]));
+  const links = identicalLinks({ roundTripMs: 600 });
   const overrides = { network: { links, electionMs }, transientFaults: [fault] };
   return firstViolation(overrides, isDeep ? 3 : 1);
 }

@@ -67,7 +67,7 @@ deepTest(
 
 deepTest('ctl doctor falls back to the Status RPC for 0.2.0 members', async () => {
   const earlier = await earlierVersion();
-  const members = await Members.start(3, [], [earlier, earlier, earlier]);
+  const members = await Members.start(3, [], earlier);
   const first = `127.0.0.1:${members.ports[0]}`;
   assert.equal(await untilDoctorShows(/3 of 3 voters.*only partly checked/s, first), 0);
   await members.kill(2, 'SIGTERM');

@@ -61,22 +61,15 @@ export class Members {
     });
   }
 
-  /**
-   * Starts members, and resolves when all of them serve clients.
-   *
-   * @param programs the executable of each member, if they differ
-   */
+  /** Starts members, and resolves when all of them serve clients. */
   static async start(
     count: number,
     flags: readonly string[] = [],
-    programs: readonly string[] = [],
+    executable: string = program,
   ): Promise<Members> {
     const members = new Members(await freePorts(2 * count), flags);
-    const start = (at: number): Promise<void> => {
-      members.program = programs[at] ?? program;
-      return members.restart(at);
-    };
-    await Promise.all(members.ports.map((_, at) => start(at)));
+    members.program = executable;
+    await Promise.all(members.ports.map((_, at) => members.restart(at)));
     return members;
   }
 

@@ -106,7 +106,7 @@ test('a revision with too many events cancels only the watch that would receive 
 test('leaked client connections do not exhaust the file descriptors that a member needs for storage', async () => {
   const limited = join(members.directory, 'limited');
   writeFileSync(limited, `#!/bin/sh\nulimit -n 200\nexec '${program}' "$@"\n`, { mode: 0o755 });
-  const limitedMembers = await Members.start(1, ['--snapshot-count', '5'], [limited]);
+  const limitedMembers = await Members.start(1, ['--snapshot-count', '5'], limited);
   const [port = 0] = limitedMembers.ports;
   const writer = await GrpcClient.connect(port);
   // An open call protects this connection from eviction.

@@ -49,7 +49,7 @@ function fieldOfEachMember(members: Members, path: string, field: string): Promi
 test('no member diverges during a rolling upgrade, and all report the same database size afterwards', async () => {
   const earlier = await earlierVersion(releases['0.3.0']);
   const flags = ['--snapshot-count', '5', '--keys-in-memory-bytes', '0'];
-  const members = await Members.start(3, flags, [earlier, earlier, earlier]);
+  const members = await Members.start(3, flags, earlier);
   members.setFlags(1, '--keys-in-memory-bytes', '100000000');
   let round = 0;
   /** Restarts a member with the executable `next`, after enough missed writes that it needs a snapshot. */
@@ -80,7 +80,7 @@ test('no member diverges during a rolling upgrade, and all report the same datab
 
 test('while some members run 0.4.0, lease TTL responses carry a revision, and peer URLs with an IPv6 zone are rejected', async () => {
   const earlier = await earlierVersion(releases['0.4.0']);
-  const members = await Members.start(3, [], [earlier, earlier, earlier]);
+  const members = await Members.start(3, [], earlier);
   await members.kill(0);
   const { ID } = await call(members.ports[1], 'lease/grant', { TTL: 600 });
   members.program = program;

@@ -1,4 +1,4 @@
-/** All peer messages, exchanged between this version and the previous one. */
+/** All peer messages, exchanged between this version and 0.2.0. */
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
@@ -69,9 +69,12 @@ for (const isEarlierLeader of [true, false]) {
   const leader = isEarlierLeader ? 'the earlier version' : 'this version';
   test(`members of two versions interoperate, led by ${leader}`, async () => {
     const earlier = await earlierVersion();
-    const [leading, following] = isEarlierLeader ? [earlier, program] : [program, earlier];
-    const flags = ['--snapshot-count', '50'];
-    const members = await Members.start(3, flags, [leading, following, following]);
+    const members = await Members.start(3, ['--snapshot-count', '50'], earlier);
+    members.program = program;
+    for (const at of isEarlierLeader ? [1, 2] : [0]) {
+      await members.kill(at, 'SIGTERM');
+      await members.restart(at);
+    }
     const [first, ...others] = members.ports;
     await makeLeader(members.ports);
     await sendAllCommandKinds(others);
@@ -87,7 +90,7 @@ for (const isEarlierLeader of [true, false]) {
     }
     // The snapshot should come from the other version.
     await makeLeader(running);
-    members.program = following;
+    members.program = isEarlierLeader ? program : earlier;
     await members.restart(2);
     await call(others[1], 'kv/range', { key: base64('c') });
     assert.ok((await metric(others[1], 'raft_snapshots_installed_total{result="installed"}')) > 0);

@@ -45,7 +45,7 @@ async function switchVersion(
 
 test('a rolling upgrade loses no writes', async () => {
   const earlier = await earlierVersion();
-  const members = await Members.start(3, ['--snapshot-count', '50'], [earlier, earlier, earlier]);
+  const members = await Members.start(3, ['--snapshot-count', '50'], earlier);
   const ids = await idsOf(members);
   const writers = new Writers(members.ports);
   await switchVersion(members, writers, 0, program);

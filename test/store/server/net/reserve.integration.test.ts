@@ -36,7 +36,7 @@ for (const scheme of ['http', 'https']) {
       ...['--listen-metrics-urls', `${scheme}://${host}:${metricsPort}`],
       ...(isSecure ? ['--cert-file', certFile, '--key-file', keyFile, '--peer-auto-tls'] : []),
     ];
-    const members = await Members.start(1, flags, [limited]);
+    const members = await Members.start(1, flags, limited);
     const [port = 0] = members.ports;
     /** Sends an HTTP request, and resolves to its status. The connection stays open. */
     const httpStatus = async (port: number, path: string, body?: object): Promise<number> => {

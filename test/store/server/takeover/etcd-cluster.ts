@@ -143,9 +143,10 @@ export class EtcdCluster {
 
   async addLearner(name: string): Promise<void> {
     const config = await newMemberConfig(name, this.directoryOf(name));
-    await this.call('cluster/member/add', { peerURLs: [config.peer], isLearner: true });
-    const others = [...this.#members].map(([other, it]) => `${other}=${it.config.peer}`);
-    const cluster = [...others, `${name}=${config.peer}`].join();
+    const request = { peerURLs: [config.peer], isLearner: true };
+    const members = (await this.call('cluster/member/add', request))['members'] as ListedMember[];
+    // Use etcd's own list, as etcdctl does. After a kill and --force-new-cluster, 3.5.0 may still list a former member.
+    const cluster = members.map((it) => `${it.name ?? name}=${it.peerURLs}`).join();
     this.#members.set(name, { config, cluster, isLearner: true });
     // Let all voters apply the addition first, because the new member may fetch the member list from any of them.
     await this.#settle();

@@ -79,8 +79,8 @@ export interface ReadableFile {
    */
   read(offset: number, length: number, into?: Uint8Array): Promise<Uint8Array>;
   /**
-   * Reads synchronously into `into`, or returns null. The caller then falls back to `read`, which reports any error.
-   * Optional.
+   * Reads `length` bytes at `offset` into `into`, synchronously, or returns null. The caller then falls back to `read`,
+   * which reports any error. Optional.
    */
   readAtOnce?(offset: number, length: number, into: Uint8Array): Uint8Array | null;
   /** Closes the file. */

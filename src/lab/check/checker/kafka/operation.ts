@@ -7,7 +7,7 @@ export type Offsets = ReadonlyMap<string, number>;
 
 /** A message, as a canonical string, with its offset in the log. */
 export interface Placed {
-  /** The zero-based position in the log. Offsets may have gaps. */
+  /** The position in the log, counted in messages from 0. Offsets may have gaps. */
   readonly offset: number;
   readonly message: string;
 }

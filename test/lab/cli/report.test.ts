@@ -14,7 +14,7 @@ import {
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, test } from 'node:test';
-import { readMaelstromOutcome } from '../../../src/lab/cli/maelstrom-presets/maelstrom-results.ts';
+import { readMaelstromOutcome } from '../../../src/lab/cli/maelstrom-presets/maelstrom-outcome.ts';
 import { reportCommand } from '../../../src/lab/cli/report-command.ts';
 import { RunFiles } from '../../../src/lab/run/recorded/files.ts';
 import { runLikeProcess } from '../../cli/run-in-process.ts';
@@ -129,13 +129,14 @@ test("the report begins with a warning if Maelstrom's verdict differs from raftw
   assert.match(pageText(withBadRead), /invalid The two checkers differ/);
   assert.match(pageText(withBadRead, 'counterexample.html'), /It returned 77/);
 
-  const stricter = copyOfMaelstrom((directory) =>
-    edit(join(directory, 'results.edn'), /:workload \{:valid\? true/, ':workload {:valid? false'),
-  );
+  const stricter = copyOfMaelstrom((directory) => {
+    edit(join(directory, 'results.edn'), /:workload \{:valid\? true/, ':workload {:valid? false');
+    edit(join(directory, 'results.edn'), /:valid\? true\}\n$/, ':valid? false}\n');
+  });
   const differing = report(stricter);
   assert.equal(differing.status, 1);
   assert.match(differing.stdout, /Maelstrom says that the history is not linearizable/);
-  assert.match(pageText(stricter), /Maelstrom: workload is not valid\./);
+  assert.match(pageText(stricter), /Maelstrom: workload is invalid/);
   // Obsolete pages are deleted.
   cpSync(join(maelstrom, 'history.edn'), join(withBadRead, 'history.edn'));
   assert.equal(report(withBadRead).status, 0);
@@ -313,7 +314,10 @@ test('report names a malformed file and the location of the error', () => {
       directoryOf({ 'history.edn': '{:process 0, :type :invoke, :f :dance, :value "a"}' }),
       /history\.edn is not a valid lin-kv history: line 1: f is "dance"/,
     ],
-    [directoryOf({ 'results.edn': '{:valid? \n}' }), /results\.edn: line 1: /],
+    [
+      directoryOf({ 'results.edn': '{:valid? \n}' }),
+      /results\.edn is truncated or malformed: line 1: /,
+    ],
     [directoryOf({ 'history.jsonl': '', 'calls.jsonl': '' }), /report of a store test/],
   ];
   for (const [directory, message] of cases) {

@@ -4,7 +4,7 @@
  * Other warnings from Jepsen and the JVM are listed separately.
  */
 
-import { abbreviate } from './abbreviate.ts';
+import { abbreviate } from '../../run/recorded/abbreviate.ts';
 
 /** The maximum number of distinct warnings whose text is kept. Further warnings are only counted. */
 const maxDistinctWarnings = 20;

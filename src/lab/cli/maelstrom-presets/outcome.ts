@@ -1,5 +1,6 @@
 /** The result of a run. */
 
+import type { MaelstromResults } from '../../run/recorded/maelstrom-results.ts';
 import type { Warning } from './log-warnings.ts';
 import type { Goals } from './preset.ts';
 
@@ -14,26 +15,19 @@ export type Verdict =
   | 'not supported';
 
 /** The results of a run under Maelstrom or the test harness. */
-export interface Results {
+export interface Results
+  extends Pick<
+    MaelstromResults,
+    | 'reasons'
+    | 'lacksOnlyAvailability'
+    | 'operations'
+    | 'okFraction'
+    | 'stableLatencyMs'
+    | 'messagesPerOperation'
+  > {
   readonly verdict: Verdict;
-  /** Human-readable reasons why the run is not valid. */
-  readonly reasons: readonly string[];
-  /** The run is invalid, but only because too few operations ended ok for `--availability`. */
-  readonly lacksOnlyAvailability: boolean;
-  readonly operations: {
-    readonly count: number;
-    readonly ok: number;
-    readonly fail: number;
-    readonly info: number;
-  } | null;
-  /** The fraction of operations that ended ok, from 0 to 1. */
-  readonly okFraction: number | null;
   /** The latency of operations that ended ok. */
   readonly latencyMs: { readonly median: number; readonly p99: number } | null;
-  /** For set workloads: the time from an add's acknowledgement to the last read that lacked the added element. */
-  readonly stableLatencyMs: { readonly median: number; readonly max: number } | null;
-  /** Server-to-server messages per client operation. */
-  readonly messagesPerOperation: number | null;
   /** The number of partitions of each shape. */
   readonly partitions: ReadonlyMap<string, number>;
 }

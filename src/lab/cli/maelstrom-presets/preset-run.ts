@@ -8,7 +8,7 @@ import { commandOf, flagsOf } from './command.ts';
 import { readHarnessOutcome } from './harness-outcome.ts';
 import type { Environment } from './installation.ts';
 import { type LogFindings, mergeFindings, type Warning } from './log-warnings.ts';
-import { readMaelstromOutcome } from './maelstrom-results.ts';
+import { readMaelstromOutcome } from './maelstrom-outcome.ts';
 import { noResults, type Outcome, type Results } from './outcome.ts';
 import { totalAvailabilityNote } from './preset.ts';
 import { flagValue } from './presets.ts';

@@ -16,7 +16,7 @@ export function describeOutcome(outcome: Outcome): string[] {
   const isSuspicious = outcome.verdict === 'valid' && nodeWarnings.length > 0;
   const lines = [
     `${outcome.preset}: ${outcome.verdict}${isSuspicious ? ', but Maelstrom warns about a node' : ''}`,
-    ...outcome.reasons.map((reason) => `  ${reason}`),
+    ...outcome.reasons.flatMap((reason) => reason.split('\n')).map((line) => `  ${line}`),
   ];
   if (isExpectedFailure(outcome))
     lines.push(`  this failure is expected, and there is no other: ${totalAvailabilityNote}`);

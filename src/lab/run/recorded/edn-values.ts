@@ -34,3 +34,8 @@ export function textIn(form: Edn | undefined): string | undefined {
   if (form?.kind === 'string') return form.value;
   return form?.kind === 'keyword' ? form.name : undefined;
 }
+
+/** The items of a list, a vector or a set; none for anything else. */
+export function itemsIn(form: Edn | undefined): readonly Edn[] {
+  return form?.kind === 'sequence' || form?.kind === 'set' ? form.items : [];
+}

@@ -1,153 +1,106 @@
-/** Reads Maelstrom's own verdict from `results.edn`, for comparison with this project's checker. */
+/** Reads Maelstrom's `results.edn`, for `raftwright report` and `maelstrom/run`. */
 
 import { type Edn, EdnError, readEdn } from '../../check/checker/edn.ts';
 import { lineCounter } from '../../check/checker/line-counter.ts';
-import type {
-  WorkloadDefinition,
-  WorkloadResult,
-} from '../../check/workloads/workload-definition.ts';
 import type { RunRecord } from '../../show/runs/run-record.ts';
-import { formAt, numberIn, textIn } from './edn-values.ts';
+import { formAt, numberIn } from './edn-values.ts';
 import type { RunFiles } from './files.ts';
+import { exceptionsIn, failuresIn, reasonsFor, verdictIn } from './maelstrom-reasons.ts';
 import { RunFileError } from './run-file-error.ts';
 
-/** Reads a run's `results.edn`. Returns null if the file does not exist. */
-export function readResults(files: RunFiles): Edn | null {
+export interface MaelstromResults {
+  readonly verdict: RunRecord['verdict'];
+  /** The verdict of the workload's checker alone. Older versions have a verdict only for the whole run. */
+  readonly historyVerdict: RunRecord['verdict'] | null;
+  /** Why the run is not valid. A reason may have several lines. */
+  readonly reasons: readonly string[];
+  /** The run is invalid, but only because too few operations ended ok for `--availability`. */
+  readonly lacksOnlyAvailability: boolean;
+  /** The exceptions that Maelstrom's clients threw, one for each class. Even a valid run can have some. */
+  readonly exceptions: readonly { readonly count: number; readonly message: string }[];
+  readonly operations: {
+    readonly count: number;
+    readonly ok: number;
+    readonly fail: number;
+    readonly info: number;
+  } | null;
+  /** The fraction of operations that ended ok, from 0 to 1. */
+  readonly okFraction: number | null;
+  /** For set workloads: the time from an add's acknowledgement to the last read that lacked the added element. */
+  readonly stableLatencyMs: { readonly median: number; readonly max: number } | null;
+  /** Server-to-server messages per client operation. */
+  readonly messagesPerOperation: number | null;
+  readonly messages: RunRecord['statistics']['messages'];
+}
+
+/**
+ * Reads a run's `results.edn`. Returns null if the file does not exist.
+ *
+ * @throws RunFileError if the file is unreadable, empty, truncated or malformed
+ */
+export function readResults(files: RunFiles): MaelstromResults | null {
   const text = files.text('results.edn');
   if (text === null) return null;
   const path = files.path('results.edn');
-  try {
-    const [form] = readEdn(text);
-    if (form?.kind !== 'map') throw new RunFileError(`${path} is not a map`);
-    return form;
-  } catch (error) {
-    if (!(error instanceof EdnError)) throw error;
-    throw new RunFileError(`${path}: line ${lineCounter(text)(error.at)}: ${error.message}`);
-  }
-}
-
-type Verdict = RunRecord['verdict'];
-
-function verdictIn(form: Edn | undefined): Verdict | null {
-  if (form === undefined) return null;
-  if (form.kind === 'atom') return form.text === 'true' ? 'valid' : 'invalid';
-  return textIn(form) === 'unknown' ? 'unknown' : null;
-}
-
-/** Maelstrom's verdict on the history alone. Older versions have a verdict only for the whole run. */
-function theirs(results: Edn | null): Verdict | null {
-  const form = results ?? undefined;
-  return verdictIn(formAt(form, 'workload', 'valid?')) ?? verdictIn(formAt(form, 'valid?'));
-}
-
-/** Combines Maelstrom's verdict with raftwright's. The worse of the two is reported. */
-export function combineVerdicts(
-  results: Edn | null,
-  checkResult: WorkloadResult | null,
-  workload: WorkloadDefinition,
-  files: RunFiles,
-): Pick<RunRecord, 'verdict' | 'reasons' | 'warnings'> {
-  const reasons: string[] = [];
-  const warnings: string[] = [];
-  const ours = checkResult?.verdict ?? 'unknown';
-  const historyVerdict = theirs(results);
-  const runVerdict = verdictIn(formAt(results ?? undefined, 'valid?'));
-  if (results === null) {
-    const path = files.path('results.edn');
-    reasons.push(
-      `${path} is missing: the run was interrupted or crashed before Maelstrom reached a verdict.`,
-    );
-  }
-  if (checkResult === null) {
-    reasons.push(`${files.path('history.edn')} is missing or empty: there is nothing to check.`);
-  }
-  const isDecided = ours !== 'unknown' && historyVerdict !== null && historyVerdict !== 'unknown';
-  if (isDecided && ours !== historyVerdict) {
-    warnings.push(
-      mismatchWarning(
-        historyVerdict,
-        ours,
-        workload,
-        checkResult?.linearizability?.strict === true,
-      ),
-    );
-  }
-  for (const name of failedCheckers(results)) reasons.push(`Maelstrom: ${name} is not valid.`);
-  if (checkResult !== null && ours !== 'valid') reasons.push(...checkResult.reasons);
-  const all = [ours, historyVerdict, runVerdict];
-  const verdict = all.includes('invalid')
-    ? 'invalid'
-    : all.includes('unknown')
-      ? 'unknown'
-      : 'valid';
+  const results = parse(text, path);
+  const verdict = verdictIn(results);
+  if (verdict === null) throw new RunFileError(`${path} is not a map with a :valid? verdict`);
+  const failures = failuresIn(results);
+  const operations = operationsIn(formAt(results, 'stats'));
+  const servers = formAt(results, 'net', 'servers') ?? formAt(results, 'net', 'stats', 'servers');
   return {
-    verdict: results === null && verdict === 'valid' ? 'unknown' : verdict,
-    reasons,
-    warnings,
+    verdict,
+    historyVerdict: verdictIn(formAt(results, 'workload')),
+    reasons: reasonsFor(failures),
+    lacksOnlyAvailability:
+      verdict === 'invalid' && failures.every(({ path }) => path[0] === 'availability'),
+    exceptions: exceptionsIn(results),
+    operations,
+    okFraction:
+      numberIn(formAt(results, 'availability', 'ok-fraction')) ??
+      (operations === null || operations.count === 0 ? null : operations.ok / operations.count),
+    stableLatencyMs: medianAndMax(formAt(results, 'workload', 'stable-latencies')),
+    messagesPerOperation: numberIn(formAt(servers, 'msgs-per-op')) ?? null,
+    messages: messagesIn(servers),
   };
 }
 
-function mismatchWarning(
-  theirs: 'valid' | 'invalid',
-  ours: 'valid' | 'invalid',
-  { validWord }: WorkloadDefinition,
-  isStrict: boolean,
-): string {
-  const wordOf = (verdict: string): string =>
-    validWord === undefined ? verdict : `${verdict === 'valid' ? '' : 'not '}${validWord}`;
-  const why =
-    validWord === undefined
-      ? 'Some rules differ on purpose: see docs/testing/harness.md.'
-      : isStrict && ours === 'invalid'
-        ? 'Nodes were killed, so raftwright also checks errors 20 and 22, which Maelstrom ignores.'
-        : 'One of them is wrong.';
-  return `The two checkers differ: Maelstrom says that the history is ${wordOf(theirs)}, and raftwright says that it is ${wordOf(ours)}. ${why}`;
+function parse(text: string, path: string): Edn {
+  try {
+    const [form] = readEdn(text);
+    if (form === undefined) throw new RunFileError(`${path} is empty`);
+    return form;
+  } catch (error) {
+    if (!(error instanceof EdnError)) throw error;
+    const line = lineCounter(text)(error.at);
+    throw new RunFileError(`${path} is truncated or malformed: line ${line}: ${error.message}`);
+  }
 }
 
-/** Returns the names of the checkers in `results.edn` that report `:valid? false`. */
-function failedCheckers(results: Edn | null): string[] {
-  if (results?.kind !== 'map') return [];
-  return results.entries.flatMap(([key, part]) => {
-    const name = textIn(key);
-    return name !== undefined && verdictIn(formAt(part, 'valid?')) === 'invalid' ? [name] : [];
-  });
+function operationsIn(stats: Edn | undefined): MaelstromResults['operations'] {
+  const [count, ok, fail = 0, info = 0] = ['count', 'ok-count', 'fail-count', 'info-count'].map(
+    (name) => numberIn(formAt(stats, name)),
+  );
+  return count === undefined || ok === undefined ? null : { count, ok, fail, info };
 }
 
-export function messagesIn(results: Edn | null): RunRecord['statistics']['messages'] {
-  const net = formAt(results ?? undefined, 'net');
-  const servers = formAt(net, 'servers') ?? formAt(net, 'stats', 'servers');
+/** Reads the median and the maximum from a map of quantiles. */
+function medianAndMax(quantiles: Edn | undefined): MaelstromResults['stableLatencyMs'] {
+  if (quantiles?.kind !== 'map') return null;
+  const [median, max] = [0.5, 1].map((quantile) =>
+    numberIn(quantiles.entries.find(([key]) => numberIn(key) === quantile)?.[1]),
+  );
+  return median === undefined || max === undefined ? null : { median, max };
+}
+
+function messagesIn(servers: Edn | undefined): MaelstromResults['messages'] {
   const count = numberIn(formAt(servers, 'msg-count'));
   if (count === undefined) return null;
-  const [sent, received] = [
-    numberIn(formAt(servers, 'send-count')),
-    numberIn(formAt(servers, 'recv-count')),
-  ];
+  const sent = numberIn(formAt(servers, 'send-count'));
+  const received = numberIn(formAt(servers, 'recv-count'));
   return {
     servers: count,
     lost: sent === undefined || received === undefined ? null : Math.max(0, sent - received),
     serverMessagesPerOperation: numberIn(formAt(servers, 'msgs-per-op')) ?? 0,
   };
-}
-
-export function summaryRowsOf(
-  results: Edn | null,
-  checkResult: WorkloadResult | null,
-): (readonly [name: string, value: string])[] {
-  const form = results ?? undefined;
-  const facts: [string, string][] = [];
-  const runVerdict = verdictIn(formAt(form, 'valid?'));
-  const historyVerdict = verdictIn(formAt(form, 'workload', 'valid?'));
-  facts.push(['Maelstrom’s verdict', runVerdict === null ? 'none' : `${runVerdict}`]);
-  if (historyVerdict !== null) facts.push(['Maelstrom’s verdict on the history', historyVerdict]);
-  facts.push(['raftwright’s verdict on the history', checkResult?.verdict ?? 'none']);
-  const fraction = numberIn(formAt(form, 'availability', 'ok-fraction'));
-  if (fraction !== undefined)
-    facts.push(['Maelstrom’s availability', `${fraction} (fraction of ok operations)`]);
-  const ok = numberIn(formAt(form, 'stats', 'ok-count'));
-  const fail = numberIn(formAt(form, 'stats', 'fail-count'));
-  const info = numberIn(formAt(form, 'stats', 'info-count'));
-  if (ok !== undefined) {
-    facts.push(['Maelstrom counts', `${ok} ok, ${fail ?? 0} fail, ${info ?? 0} info`]);
-  }
-  return facts;
 }

@@ -34,9 +34,10 @@ import {
   readLoggedHistory,
   rebuiltHistoryNote,
 } from './maelstrom-log.ts';
-import { combineVerdicts, messagesIn, readResults, summaryRowsOf } from './maelstrom-results.ts';
+import { readResults } from './maelstrom-results.ts';
 import { loggedRoles } from './maelstrom-roles.ts';
 import { type MaelstromTest, readMaelstromTest } from './maelstrom-test.ts';
+import { combineVerdicts, summaryRowsOf } from './maelstrom-verdict.ts';
 import { RunFileError } from './run-file-error.ts';
 
 export function isMaelstromRun(files: RunFiles): boolean {
@@ -79,7 +80,7 @@ export function readMaelstromRun(files: RunFiles): RunRecord {
     operations,
     statistics: {
       ...statistics,
-      messages: messagesIn(results),
+      messages: results?.messages ?? null,
       // Maelstrom does not say how long a node took to start.
       faults: { ...statistics.faults, restartMs: null },
     },

@@ -41,7 +41,10 @@ test('maelstrom/run fails on an invalid run, and names the failing checker', asy
 test('maelstrom/run fails on an unknown verdict, and prints the reason', async (t) => {
   const { status, stdout } = await new FakeInstallation(t).run(['tutorial'], { fake: 'unknown' });
   assert.equal(status, 1);
-  assert.match(stdout, /perf is unknown: .*verify gnuplot is installed and reachable\n/);
+  assert.match(
+    stdout,
+    /perf\/latency-graph is unknown: .*verify gnuplot is installed and reachable\n/,
+  );
   assert.equal(table(stdout)[0]?.[5], 'unknown');
 });
 

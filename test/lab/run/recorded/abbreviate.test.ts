@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { abbreviate } from '../../../../src/lab/cli/maelstrom-presets/abbreviate.ts';
+import { abbreviate } from '../../../../src/lab/run/recorded/abbreviate.ts';
 
 const message =
   'Invalid dest for message #maelstrom.net.message.Message{:id 71, :src "n1", :body {:type "read_ok", :value [1 2 {:a 3}]}}';

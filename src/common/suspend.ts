@@ -1,6 +1,10 @@
 /**
  * Measures how long the machine has been suspended. On Linux, the monotonic clock and all timers stop during a suspend,
  * while other machines keep running and let leases expire.
+ *
+ * Other systems need or allow no compensation. libuv's monotonic clock keeps running on macOS (`mach_continuous_time`)
+ * and on Windows (`QueryPerformanceCounter`). On macOS and the BSDs, its uptime has whole seconds, so the rounding would
+ * be mistaken for a suspend.
  */
 
 import { fakeTimers } from './fake-timers.ts';
@@ -11,6 +15,9 @@ import { after } from './timers.ts';
 /** The resolution of the uptime on Linux. */
 const minJumpMs = 10;
 
+const hasLinuxKernel = (): boolean =>
+  process.platform === 'linux' || process.platform === 'android';
+
 /**
  * How far two clocks were ahead of the monotonic clock: the wall clock at its latest reading, and the system uptime at
  * its first reading.
@@ -20,12 +27,12 @@ let firstUptimeLeadMs: number | undefined;
 let totalMs = 0;
 
 /**
- * Returns how long the host has been suspended in total since the first call. This is derived from the system uptime,
- * which counts suspended time and ignores clock changes. Reading the uptime is slow, so it is read only after the wall
- * clock has jumped.
+ * Returns how much suspended time the monotonic clock has missed since the first call. This is derived from the system
+ * uptime, which counts suspended time and ignores clock changes. Reading the uptime is slow, so it is read only after
+ * the wall clock has jumped.
  */
 export function suspendedMs(): number {
-  if (os === undefined || fakeTimers() !== null) return totalMs;
+  if (os === undefined || !hasLinuxKernel() || fakeTimers() !== null) return totalMs;
   const dateLeadMs = timeOfDayMs() - performance.now();
   if (Math.abs(dateLeadMs - lastDateLeadMs) < minJumpMs) return totalMs;
   lastDateLeadMs = dateLeadMs;

@@ -1,13 +1,16 @@
-/** Simulates host suspends. Importing this module replaces the wall clock and `os.uptime` for the whole process. */
+/**
+ * Simulates suspends of a Linux host, on any system. Importing this module replaces `process.platform`, the wall clock
+ * and `os.uptime` for the whole process.
+ */
 
 import os from 'node:os';
 import { setClock } from '../../src/lab/run/store/jumping-clock.ts';
 
-const realUptime = os.uptime;
 let uptimeAheadMs = 0;
 let dateAheadMs = 0;
 
-os.uptime = () => realUptime() + uptimeAheadMs / 1000;
+Object.defineProperty(process, 'platform', { value: 'linux' });
+os.uptime = () => (performance.now() + uptimeAheadMs) / 1000;
 
 /** Moves only the time of day, as NTP does. */
 export function stepClock(ms: number): void {

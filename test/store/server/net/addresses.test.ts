@@ -144,7 +144,8 @@ test('a wildcard listener accepts IPv6, and reports IPv4 clients by their IPv4 a
 
 test('a wildcard listener falls back to IPv4 if IPv6 is unavailable', async () => {
   const [other, server] = [createServer(), createServer()];
-  if (hasIPv6) await listenOn(other, { host: '::1', port: 0 });
+  // It takes the same address to make a bind fail everywhere: BSD lets :: share a port with ::1.
+  if (hasIPv6) await once(other.listen({ host: '::', port: 0, ipv6Only: true }), 'listening');
   await listenOn(server, {
     host: wildcardHost,
     port: (other.address() as AddressInfo | null)?.port ?? 0,

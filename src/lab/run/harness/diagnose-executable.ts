@@ -143,11 +143,11 @@ function isEnv(interpreter: string): boolean {
 }
 
 /**
- * Checks a `#!/usr/bin/env` line. Returns why `env` would not find the interpreter, or null. The kernel passes
- * everything after `env` as a single argument.
+ * Checks a `#!/usr/bin/env` line. Returns why `env` would not find the interpreter, or null. Linux passes
+ * everything after `env` as a single argument, whereas macOS splits it at whitespace (`exec_shell_imgact` in XNU).
  */
 function diagnoseEnvArgument(argument: string): string | null {
-  const isSplit = /^(-[a-zA-Z]*S|--split-string=?)/.test(argument);
+  const isSplit = process.platform === 'darwin' || /^(-[a-zA-Z]*S|--split-string=?)/.test(argument);
   if (!isSplit && /^[^-=\s][^=\s]*\s/.test(argument)) {
     return `env looks for a program named ${JSON.stringify(argument)}: to pass arguments, use "env -S"`;
   }

@@ -35,7 +35,6 @@ test('startup diagnosis explains an invalid shebang line', () => {
     ['#!/usr\n', /\/usr is not a file/],
     ['#!/usr/bin/env node18\n', /node18 is not in PATH/],
     ['#!/usr/bin/env /opt/nowhere/node\n', /\/opt\/nowhere\/node does not exist/],
-    ['#!/usr/bin/env node --no-warnings\n', /"node --no-warnings".*env -S/],
     ['#!/usr/bin/env node\r\nlet a;\r\n', /has Windows line endings/],
     ['#!/bin/sh\r\nexit 0\r\n', /has Windows line endings/],
     ['#!node\n', /is not the path of an interpreter/],
@@ -49,6 +48,17 @@ test('startup diagnosis explains an invalid shebang line', () => {
     if (pattern === null) assert.equal(diagnosis, null, content);
     else assert.match(diagnosis ?? 'nothing', pattern, content);
   }
+});
+
+test('startup diagnosis requires env -S for arguments on Linux, but not on macOS', (t) => {
+  const { platform } = process;
+  const setPlatform = (value: string) => Object.defineProperty(process, 'platform', { value });
+  t.after(() => setPlatform(platform));
+  const path = program('#!/usr/bin/env node --no-warnings\n');
+  setPlatform('linux');
+  assert.match(diagnoseExecutable(path) ?? '', /"node --no-warnings".*env -S/);
+  setPlatform('darwin');
+  assert.equal(diagnoseExecutable(path), null);
 });
 
 test('startup diagnosis explains files that are not executable on this platform', (t) => {
@@ -66,7 +76,7 @@ test('startup diagnosis explains files that are not executable on this platform'
 });
 
 test('startup diagnosis detects a wrong CPU architecture and a missing dynamic loader', {
-  skip: process.platform !== 'linux',
+  skip: process.platform !== 'linux' && 'needs Linux',
 }, () => {
   const copy = join(store, 'node');
   copyFileSync(process.execPath, copy);

@@ -62,7 +62,8 @@ export function isListening(path: string): Promise<boolean | null> {
           // alive.
           if (isWindows()) resolve(code !== 'ENOENT');
           else if (code === 'ECONNREFUSED') resolve(false);
-          // EAGAIN means that the accept queue is full: the process is paused, but still alive.
+          // EAGAIN means that the accept queue is full: the process is paused, but still alive. macOS reports a full
+          // queue as ECONNREFUSED, so a paused process loses its lock there after 128 attempts to take it.
           else resolve(code === 'EAGAIN' ? true : null);
         });
       }),

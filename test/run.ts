@@ -1,7 +1,7 @@
 /** `node dist/test/run.js test|integration|deep [FOLDER|FILE…]` runs a tier of tests, or a part of it. */
 
 import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { tmpdir, type } from 'node:os';
 import { delimiter, join } from 'node:path';
 import { repositoryFile } from './support/process.ts';
 import { killDescendants } from './support/runner/descendants.ts';
@@ -17,10 +17,10 @@ function refuse(reason: string): never {
   process.exit(2);
 }
 
-/** Whether a test may be skipped for this reason. On Linux, only a lack of root or of /proc is accepted. */
+/** Whether a test may be skipped for this reason. On Linux, only a lack of root, or of what `make laptop` hides. */
 function maySkip(reason: string): boolean {
-  if (process.platform !== 'linux' || reason.startsWith('it needs root')) return true;
-  return reason.includes('/proc') && !existsSync('/proc/self');
+  if (type() !== 'Linux' || reason.startsWith('it needs root')) return true;
+  return /\/proc|Linux/.test(reason) && !existsSync('/proc/self');
 }
 
 function testFiles(): TestFile[] {

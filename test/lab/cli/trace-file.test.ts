@@ -5,7 +5,7 @@ import { UsageError } from '../../../src/cli/exit-status.ts';
 import { withTraceWriter } from '../../../src/lab/cli/simulate-command.ts';
 
 test('writing a trace to a full disk fails with an error that names the file', {
-  skip: !existsSync('/dev/full') && 'requires /dev/full',
+  skip: !existsSync('/dev/full') && "requires Linux's /dev/full",
 }, async () => {
   const header = {
     format: 'raftwright-trace',

@@ -1,6 +1,6 @@
 #!/bin/sh
 # `run.sh NODE_PREFIX COMMAND…` runs a command in a copy of this clone that is not built yet, under the conditions
-# that distinguish a Mac from CI: no root, no /proc, a long TMPDIR behind a symlink, and spaces in paths.
+# that distinguish a Mac from CI: no root, a long TMPDIR behind a symlink, spaces in paths, and those of as-macos.cjs.
 #
 # NODE_PREFIX is a directory into which conda.sh has installed Node.js.
 set -eu
@@ -18,6 +18,10 @@ mkdir -p "$clone" "$top/bin"
   tar -c --null --ignore-failed-read -T - | tar -x -C "$clone"
 # The copy uses the packages of this clone, and downloads nothing.
 touch "$clone/node_modules/.package-lock.json"
+# The compiler and the bundler choose the package with their executable by process.platform.
+for native in "$clone"/node_modules/@*/*linux-*; do
+  ln -s "$native" "${native%linux-*}darwin-${native##*linux-}"
+done
 cp -RH "$prefix" "$top/node"
 ln -s ../node/bin/node ../node/bin/npm "$top/bin"
 
@@ -29,7 +33,7 @@ ln -s private/var "$top/var"
 # Node.js would look for OpenSSL's configuration in the original prefix.
 set -- env -i HOME="$home" TMPDIR="$top/$temporary" LIMIT="${LIMIT:-}" OPENSSL_CONF=/dev/null \
   PATH="$top/bin:/usr/local/bin:/usr/bin:/bin:/usr/sbin:/sbin" \
-  NODE_OPTIONS="--require \"$clone/test/support/laptop/hide-proc.cjs\"" "$@"
+  NODE_OPTIONS="--require \"$clone/test/support/laptop/as-macos.cjs\"" "$@"
 
 nobody=65534
 as_nobody="setpriv --reuid $nobody --regid $nobody --clear-groups"
@@ -43,6 +47,6 @@ else
   user='ROOT, because setpriv cannot change the user here'
 fi
 
-echo "Emulating a laptop without /proc in $clone, with Node.js $("$top/bin/node" --version), as $user"
+echo "Emulating macOS in $clone, with Node.js $("$top/bin/node" --version), as $user"
 cd "$clone"
 "$@"

@@ -12,7 +12,7 @@ import { type StoreResult, simulateStore } from '../simulate/store/run.ts';
 import { shrinkRun } from '../simulate/store/shrink-run.ts';
 import { soakStore } from '../simulate/store/soak.ts';
 import { randomizedNames } from '../simulate/store/thresholds.ts';
-import { allModes, type Violation } from '../simulate/store/world.ts';
+import { allModes, modeAliases, type Violation } from '../simulate/store/world.ts';
 import { interruptible } from './interruptible.ts';
 import { parseSeeds } from './seed-flags.ts';
 
@@ -196,10 +196,14 @@ class Tally {
 
   json(): string {
     const { runs, failures } = this;
+    const aliases = Object.entries(modeAliases).map(([alias, mode]) => [
+      alias,
+      this.#modes.get(mode),
+    ]);
     return JSON.stringify({
       runs,
       revisions: this.#revisions,
-      modes: Object.fromEntries(this.#modes),
+      modes: Object.fromEntries([...this.#modes, ...aliases]),
       exemptions: Object.fromEntries(this.#exemptions),
       failures,
     });

@@ -1,6 +1,7 @@
 /**
  * Coverage points for the code paths that depend on thresholds. Each is reported through `Thresholds.onMode`, and a
- * test fails if the simulator never reaches one.
+ * test fails if the simulator never reaches one. They are keys in the output of `simulate --store --json`, so they must
+ * not be reworded or removed.
  */
 
 export const modes = [

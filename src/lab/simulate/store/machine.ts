@@ -305,7 +305,8 @@ export class Machine {
     }
     if (/quarantined files to free disk space/.test(message))
       world.reach('files that were set aside make room');
-    if (message === 'deleted the quarantined files of earlier repairs') world.reach(message);
+    if (message === 'deleted the quarantined files of earlier repairs')
+      world.reach('the files of earlier healings are deleted');
     if (message === 'this member is admitted to its cluster')
       this.#options.onAdmitted?.(`${fields?.['identity']}`);
     if (/member is damaged|damaged file is/.test(message))
@@ -344,8 +345,10 @@ export class Machine {
     if (/ is damaged/.test(failure)) this.health.recordCorruptionReport(failure);
     else if (/ENOSPC/.test(failure))
       world.fail('no member exits for lack of space', `${name}: ${failure}`);
-    else if (this.volume.hasFailedWrite) world.recordExemption('failedWrite');
-    else if (process.incarnations === null && this.volume.hasFailedRead)
+    else if (this.volume.hasFailedWrite) {
+      world.recordExemption('failedWrite');
+      world.reach('a failing disk ends a member');
+    } else if (process.incarnations === null && this.volume.hasFailedRead)
       world.recordExemption('failedRead');
     else world.fail('a running member exits only after a failed write', `${name}: ${failure}`);
   }

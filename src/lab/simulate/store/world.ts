@@ -5,9 +5,10 @@ import { type Mode, modes } from '../../../store/tuning/modes.ts';
 import { VirtualClock } from '../../model/time/virtual-clock.ts';
 import type { Exemption } from './exemptions.ts';
 
-/** Coverage points that the simulator observes from outside a member. They are also keys in the `--json` output. */
+/** Coverage points that the simulator observes from outside a member. Like `modes`, they must not be reworded. */
 const observedModes = [
   'a member installs a snapshot',
+  'a failing disk ends a member',
   'a member is added',
   'a member replaces its previous incarnation',
   'a lease expires',
@@ -29,7 +30,7 @@ const observedModes = [
   'a member with other keys heals',
   'a crash interrupts a healing',
   'a member has healed too often',
-  'deleted the quarantined files of earlier repairs',
+  'the files of earlier healings are deleted',
   'all members have healed',
   'a damaged majority keeps its files',
   'a write is refused for a disk',
@@ -54,6 +55,11 @@ const observedModes = [
 export type CoveragePoint = Mode | (typeof observedModes)[number];
 
 export const allModes: readonly CoveragePoint[] = [...modes, ...observedModes];
+
+/** Further keys under which a release has reported a mode in `--json`. */
+export const modeAliases: { readonly [alias: string]: CoveragePoint } = {
+  'deleted the quarantined files of earlier repairs': 'the files of earlier healings are deleted',
+};
 
 export interface Violation {
   readonly rule: string;

@@ -132,7 +132,7 @@ const rareCoveragePoints: readonly (readonly [readonly CoveragePoint[], PlanOver
     { ...selfRepairPlan, victims: 'inTurn', steps: repeat(9, 'fill', 'corrupt') },
   ],
   [
-    ['a member has healed too often', 'deleted the quarantined files of earlier repairs'],
+    ['a member has healed too often', 'the files of earlier healings are deleted'],
     { ...selfRepairPlan, victims: 'same', steps: repeat(12, 'fill', 'corrupt') },
   ],
   [

@@ -8,7 +8,7 @@ import { Rng } from '../../../../src/lab/simulate/store/rng.ts';
 import { simulatePlan, simulateStore } from '../../../../src/lab/simulate/store/run.ts';
 import { shrinkRun } from '../../../../src/lab/simulate/store/shrink-run.ts';
 import { generateThresholds } from '../../../../src/lab/simulate/store/thresholds.ts';
-import { allModes } from '../../../../src/lab/simulate/store/world.ts';
+import { allModes, modeAliases } from '../../../../src/lab/simulate/store/world.ts';
 import { Sizes } from '../../../../src/store/mvcc/sizes.ts';
 import { repositoryFile, run } from '../../../support/process.ts';
 import { integrationTest } from '../../../support/tiers.ts';
@@ -107,7 +107,8 @@ integrationTest(
   async () => {
     const { status, stdout, stderr } = await simulate('--seeds', '1..3', '--jobs', '2', '--json');
     const { runs, failures, modes, exemptions: used } = JSON.parse(stdout);
-    assert.deepEqual([status, runs, failures, Object.keys(modes)], [0, 3, [], allModes]);
+    assert.deepEqual([status, runs, failures], [0, 3, []]);
+    assert.deepEqual(Object.keys(modes), [...allModes, ...Object.keys(modeAliases)]);
     assert.deepEqual(Object.keys(used), Object.keys(exemptions));
     assert.match(stderr, /^0 of 3 seeds, 0 failed\n/);
   },

@@ -44,5 +44,9 @@ export const broadcast: WorkloadDefinition = {
   }),
   final: finalReads,
   check: (events, context) =>
-    checkSetWorkload(events, context, { add: 'broadcast', noun: 'message' }),
+    checkSetWorkload(events, context, {
+      add: 'broadcast',
+      noun: 'message',
+      attemptedKey: 'messages asked for',
+    }),
 };

@@ -30,5 +30,10 @@ export const gSet: WorkloadDefinition = {
     },
   }),
   final: finalReads,
-  check: (events, context) => checkSetWorkload(events, context, { add: 'add', noun: 'element' }),
+  check: (events, context) =>
+    checkSetWorkload(events, context, {
+      add: 'add',
+      noun: 'element',
+      attemptedKey: 'elements asked for',
+    }),
 };

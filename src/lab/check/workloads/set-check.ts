@@ -27,6 +27,8 @@ export interface SetTerms {
   readonly add: string;
   /** The noun used in messages, such as "element". */
   readonly noun: string;
+  /** The key in `figures` for the number of attempted adds. */
+  readonly attemptedKey: string;
 }
 
 interface Reason {
@@ -211,13 +213,16 @@ function inconclusiveReasons(
   return texts.map((text) => ({ verdict: 'unknown', text }));
 }
 
-function statisticsOf(findings: SetFindings, { noun }: SetTerms): WorkloadResult['figures'] {
+function statisticsOf(
+  findings: SetFindings,
+  { attemptedKey }: SetTerms,
+): WorkloadResult['figures'] {
   const { attempted, acknowledged, lost, stale, neverRead, unexpected, duplicated } = findings;
   const { visibleAfterMs: latencies, finalReads } = findings;
   const at = (share: number): string =>
     showMs(latencies[Math.max(0, Math.ceil(share * latencies.length) - 1)] ?? 0);
   return {
-    [`${noun}s asked for`]: attempted,
+    [attemptedKey]: attempted,
     acknowledged,
     lost: lost.length,
     unexpected: unexpected.length,

@@ -225,3 +225,45 @@ test('workloads accept an empty history', () => {
     assert.deepEqual(new HistoryBuilder().check(name).reasons, [], name);
   }
 });
+
+test('the figures of each workload keep the keys that releases have stored in results.json', () => {
+  const advisory = 'if held to linearizable';
+  const ofSets = [
+    'acknowledged',
+    'lost',
+    'unexpected',
+    'duplicated',
+    'never read afterwards',
+    'missing in a read for a while',
+    'until visible to every read',
+    'final reads answered',
+    advisory,
+  ];
+  const ofCounters = [
+    'sum of acknowledged adds',
+    'adds whose end is unknown',
+    'a final read may be',
+    'final reads answered',
+    'final reads with a wrong sum',
+    advisory,
+  ];
+  const one = (f: string, argument: Json, value?: Json) =>
+    new HistoryBuilder().ok(0, f, argument, value);
+  const added = (f: string, final: Json) => one(f, 7).final(0, final).final(1, final);
+  for (const [name, builder, keys] of [
+    ['echo', one('echo', 'a', 'a'), ['came back the same', 'came back changed']],
+    ['unique-ids', one('generate', null, 1), ['ids given out', 'given out more than once']],
+    ['g-set', added('add', [7]), ['elements asked for', ...ofSets]],
+    ['broadcast', added('broadcast', [7]), ['messages asked for', ...ofSets]],
+    ['g-counter', added('add', 7), ofCounters],
+    ['pn-counter', added('add', 7), ofCounters],
+    ['kafka', one('poll', {}, {}), [`${advisory}, contiguous-offsets`]],
+  ] as const) {
+    const { figures } = builder.check(name);
+    assert.deepEqual(
+      keys.filter((key) => !(key in figures)),
+      [],
+      name,
+    );
+  }
+});

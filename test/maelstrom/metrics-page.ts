@@ -18,7 +18,7 @@ const topics: readonly Topic[] = [
   {
     title: 'Role and leader',
     names:
-      /^raft_(term|state|is_leader|has_leader|is_learner|node_info|members|leader_changes_seen_total|leaderless_seconds_total|leader_last_contact_.*|quorum_last_ack_.*)$/,
+      /^raft_(term|state|is_leader|has_leader|is_learner|node_info|members|leader_changes_seen_total|leaderless_seconds_total|leader_last_contact_.*|quorum_last_ack_.*|scrape_timestamp_seconds)$/,
   },
   {
     title: 'Elections',

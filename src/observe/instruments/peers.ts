@@ -3,6 +3,7 @@
 import { type NodeId, type PeerStatus, quorumValue } from '../../raft/index.ts';
 import { type PeerMessageKind, peerMessageKinds } from '../../replica/index.ts';
 import type { Registry } from '../metrics/registry.ts';
+import { wallSeconds } from '../metrics/wall-clock.ts';
 import { forKinds, type Instrument } from './instrument.ts';
 import { PeerMap } from './peer-map.ts';
 import type { RaftSource } from './raft-source.ts';
@@ -28,6 +29,20 @@ const followerKinds: ReadonlySet<PeerMessageKind> = new Set<PeerMessageKind>([
 
 export function registerPeers(registry: Registry, source: RaftSource): Instrument {
   registerProgress(registry, source);
+  const instrument = registerContacts(registry, source);
+  // Collected after the contacts, so that none of them lies in its future.
+  registry.collectGauge(
+    {
+      name: 'raft_scrape_timestamp_seconds',
+      help: "The time of this scrape on this node's clock, in seconds since the Unix epoch. Subtract another timestamp of this node to get its age.",
+      unit: 'seconds',
+    },
+    wallSeconds,
+  );
+  return instrument;
+}
+
+function registerContacts(registry: Registry, source: RaftSource): Instrument {
   /** Per peer, the time of its last message of any kind, and of its last message as a follower of this node. */
   const lastContactMs = new PeerMap<number>();
   const lastAckMs = new PeerMap<number>();

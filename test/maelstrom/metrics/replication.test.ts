@@ -166,6 +166,7 @@ test('metrics: the last contact with a peer is a wall-clock timestamp, and absen
   timeOfDay += 3600; // the machine has slept, or its clock was set
   assert.ok(lastHeard() < 0.3, `${lastHeard()}`);
   assert.ok(lastAck() < 0.7, `${lastAck()}`);
+  assert.equal(cluster.scrape(follower).value('raft_scrape_timestamp_seconds'), timeOfDay);
   const leaderContact = cluster.scrape(leader).value('raft_leader_last_contact_timestamp_seconds');
   assert.equal(leaderContact, undefined, 'a leader exports no last leader contact');
   const followerQuorumAck = cluster

@@ -50,10 +50,12 @@ export function expressions(): string[] {
     ...dashboard.panels.flatMap(({ targets = [] }) => targets.map(({ expr }) => expr)),
     ...dashboard.annotations.list.flatMap(({ expr }) => expr ?? []),
   ];
-  return all.map((expression) =>
-    expression
-      .replaceAll('$__rate_interval', '5m')
-      .replaceAll('$job', 'raftwright')
-      .replaceAll('$node', '.*'),
-  );
+  return all.map(withVariables);
+}
+
+export function withVariables(expression: string): string {
+  return expression
+    .replaceAll('$__rate_interval', '5m')
+    .replaceAll('$job', 'raftwright')
+    .replaceAll('$node', '.*');
 }

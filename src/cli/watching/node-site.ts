@@ -34,7 +34,7 @@ export interface SampledRun extends Run {
  * minutes of history that the live pages show.
  */
 const maxSamplesLength = 1024 * 1024;
-const maxScrapesLength = 4 * 1024 * 1024;
+const maxScrapesLength = 8 * 1024 * 1024;
 
 const loopbackOrigin = /^http:\/\/(127\.0\.0\.1|localhost):\d+$/;
 

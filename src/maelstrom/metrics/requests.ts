@@ -1,6 +1,6 @@
 /** Metrics of client requests and of the workload's state machine. */
 
-import { exponentialBuckets } from '../../observe/metrics/histogram.ts';
+import { latencyBuckets } from '../../observe/instruments/latency-buckets.ts';
 import type { Registry } from '../../observe/metrics/registry.ts';
 import { errorCodes } from '../errors.ts';
 import type { ServingSessions, WorkloadObserver } from '../observer.ts';
@@ -59,7 +59,7 @@ function registerReplies(
     help: 'Time from the arrival of a request to its reply, by operation, in seconds.',
     unit: 'seconds',
     labels: ['op'],
-    upperBounds: exponentialBuckets(0.0005, 2, 12),
+    upperBounds: latencyBuckets,
   });
   const inflight = registry.gauge({
     name: 'kv_requests_inflight',

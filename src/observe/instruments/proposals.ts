@@ -7,6 +7,7 @@ import { exponentialBuckets } from '../metrics/histogram.ts';
 import type { Registry } from '../metrics/registry.ts';
 import type { Instrument } from './instrument.ts';
 import { counterOf, snakeCase } from './label-values.ts';
+import { latencyBuckets } from './latency-buckets.ts';
 import type { RaftSource } from './raft-source.ts';
 
 /** The reasons for which the Raft core can reject a proposal. */
@@ -53,7 +54,7 @@ export function registerProposals(registry: Registry, source: RaftSource): Instr
     name: 'raft_commit_duration_seconds',
     help: 'Time from the arrival of a command at the leader until it was committed, in seconds. This includes one round trip to a quorum and a disk write.',
     unit: 'seconds',
-    upperBounds: exponentialBuckets(0.0005, 2, 15),
+    upperBounds: latencyBuckets,
     exemplarLabel: 'log_index',
   });
   const proposedAtMs = new TransientMap<RequestId, number>();

@@ -2,11 +2,11 @@
 
 import type { NodeId } from '../../raft/index.ts';
 import { type Clock, type Observer, realClock } from '../../replica/index.ts';
-import { exponentialBuckets } from '../metrics/histogram.ts';
 import type { Registry } from '../metrics/registry.ts';
 import { registerElections } from './elections.ts';
 import { nodeHealth } from './health.ts';
 import { type Instrument, observerOf } from './instrument.ts';
+import { latencyBuckets } from './latency-buckets.ts';
 import { registerLeadership } from './leadership.ts';
 import { registerLinks } from './links.ts';
 import { registerLogIndices } from './log-indices.ts';
@@ -84,7 +84,7 @@ function registerTiming(registry: Registry): Pick<Observer, 'onTimer'> {
     name: 'raft_tick_delay_seconds',
     help: 'Delay of the ticks that drive elections and heartbeats, in seconds: the process was busy, or was starved of CPU. Normally a few milliseconds at most; above a tenth of a second, followers may start an election.',
     unit: 'seconds',
-    upperBounds: exponentialBuckets(0.001, 2, 12),
+    upperBounds: latencyBuckets,
   });
   return { onTimer: (lateMs) => delays.observe(lateMs / 1000) };
 }

@@ -2,10 +2,10 @@
 
 import { TransientMap } from '../../common/transient-map.ts';
 import type { RaftView, RequestId } from '../../raft/index.ts';
-import { exponentialBuckets } from '../metrics/histogram.ts';
 import type { Registry } from '../metrics/registry.ts';
 import type { Instrument } from './instrument.ts';
 import { snakeCase } from './label-values.ts';
+import { latencyBuckets } from './latency-buckets.ts';
 import type { RaftSource } from './raft-source.ts';
 
 /** The reasons for which the Raft core can reject a read. */
@@ -31,7 +31,7 @@ export function registerReads(registry: Registry, source: RaftSource): Instrumen
     name: 'raft_read_index_duration_seconds',
     help: 'Time to obtain a read index, in seconds. The leader needs one round trip to a quorum, and a follower also needs a round trip to the leader. Lease reads are not counted.',
     unit: 'seconds',
-    upperBounds: exponentialBuckets(0.0005, 2, 15),
+    upperBounds: latencyBuckets,
   });
   const pendingReads = new TransientMap<RequestId, PendingRead>();
   const take = (requestId: RequestId): PendingRead | undefined => {

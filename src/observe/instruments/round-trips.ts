@@ -7,9 +7,9 @@
  */
 
 import type { AppendResponse, HeartbeatResponse, NodeId } from '../../raft/index.ts';
-import { exponentialBuckets } from '../metrics/histogram.ts';
 import type { Registry } from '../metrics/registry.ts';
 import type { Instrument } from './instrument.ts';
+import { latencyBuckets } from './latency-buckets.ts';
 import type { RaftSource } from './raft-source.ts';
 
 /** The request whose round trip is being measured. */
@@ -26,7 +26,7 @@ export function registerRoundTrips(registry: Registry, source: RaftSource): Inst
     help: 'Time until a follower answered a heartbeat or an append of this leader, including its write to disk and the wait for other messages on the link, in seconds. Only on the leader.',
     unit: 'seconds',
     labels: ['peer'],
-    upperBounds: exponentialBuckets(0.0005, 2, 14),
+    upperBounds: latencyBuckets,
   });
   const timed = new Map<NodeId, TimedRequest>();
   const onRequestSent = (to: NodeId, round: number, lastIndex: number | null): void => {

@@ -1,7 +1,7 @@
 /** Metrics of a node's write-ahead log. */
 
-import { exponentialBuckets } from '../metrics/histogram.ts';
 import type { Registry } from '../metrics/registry.ts';
+import { latencyBuckets } from './latency-buckets.ts';
 
 /** Receives events from the log store and its disk. */
 export interface WalObserver {
@@ -19,21 +19,18 @@ export interface WalUsage {
   readonly bytes: number;
 }
 
-/** Buckets for disk latency, in seconds: from one millisecond to eight seconds. */
-const bounds = exponentialBuckets(0.001, 2, 14);
-
 export function registerWalMetrics(registry: Registry): WalObserver {
   const syncs = registry.histogram({
     name: 'raft_wal_fsync_duration_seconds',
     help: 'Latency of WAL fsyncs, in seconds. Writes are acknowledged only after the fsync, so a slow disk slows the cluster. Normally below 10 ms on an SSD.',
     unit: 'seconds',
-    upperBounds: bounds,
+    upperBounds: latencyBuckets,
   });
   const writes = registry.histogram({
     name: 'raft_wal_write_duration_seconds',
     help: 'Latency of WAL writes, excluding the fsync, in seconds.',
     unit: 'seconds',
-    upperBounds: bounds,
+    upperBounds: latencyBuckets,
   });
   const bytes = registry.counter({
     name: 'raft_wal_written_bytes_total',

@@ -64,7 +64,7 @@ export const sampleFamilies: readonly SampleFamily[] = [
     name: 'raft_commit_duration_seconds',
     type: 'histogram',
     labels: [],
-    bounds: 15,
+    bounds: 16,
     read: ({ commits }) => [[[], commits]],
   },
   {
@@ -80,7 +80,7 @@ export const sampleFamilies: readonly SampleFamily[] = [
     name: 'kv_request_duration_seconds',
     type: 'histogram',
     labels: ['op'],
-    bounds: 12,
+    bounds: 16,
     read: ({ requests }) => Object.entries(requests).map(([op, durations]) => [[op], durations]),
   },
   plain('process_cpu_seconds_total', (it) => it.processorSeconds),

@@ -86,7 +86,7 @@ test('--openmetrics reports an error if the output path is a directory, or the r
   assert.match(output, /node-metrics has no samples/);
 });
 
-test('the OpenMetrics export has the same metric types, labels and buckets as /metrics', () => {
+test('the OpenMetrics export has the metric types and labels of /metrics, and every second of its buckets from 0.5 ms', () => {
   const registry = new Registry();
   registerNodeMetrics(registry, linKv, '', () => 0);
   for (const family of sampleFamilies) {
@@ -94,7 +94,11 @@ test('the OpenMetrics export has the same metric types, labels and buckets as /m
     assert.deepEqual([family.type, family.labels], [live?.type, live?.labels], family.name);
     if (family.type !== 'histogram' || live?.type !== 'histogram') continue;
     const bounds = Array.from({ length: family.bounds }, (_, bucket) => bucketEndMs(bucket) / 1000);
-    assert.deepEqual(bounds, live.upperBounds);
+    const expected = live.upperBounds.filter((bound) => bound >= 0.0005);
+    assert.deepEqual(
+      bounds,
+      expected.filter((_, position) => position % 2 === 0),
+    );
   }
 });
 

@@ -347,6 +347,23 @@ tests:
               ALERTS{alertname="RaftwrightSlowCommits",alertstate="firing",severity="warning",job="raftwright",instance="127.0.0.1:9500",node="n0"}
             value: 1
 
+  - name: 'latencies just below their thresholds raise no alert: commits of 205 ms, fsyncs and tick delays of 70 ms'
+    interval: 15s
+    input_series:
+      - {series: 'raft_commit_duration_seconds_bucket{job="raftwright",instance="127.0.0.1:9500",node="n0",le="0.192"}', values: '0+0x60'}
+      - {series: 'raft_commit_duration_seconds_bucket{job="raftwright",instance="127.0.0.1:9500",node="n0",le="0.256"}', values: '0+100x60'}
+      - {series: 'raft_commit_duration_seconds_bucket{job="raftwright",instance="127.0.0.1:9500",node="n0",le="+Inf"}', values: '0+100x60'}
+      - {series: 'raft_wal_fsync_duration_seconds_bucket{job="raftwright",instance="127.0.0.1:9500",node="n0",le="0.064"}', values: '0+0x60'}
+      - {series: 'raft_wal_fsync_duration_seconds_bucket{job="raftwright",instance="127.0.0.1:9500",node="n0",le="0.096"}', values: '0+100x60'}
+      - {series: 'raft_wal_fsync_duration_seconds_bucket{job="raftwright",instance="127.0.0.1:9500",node="n0",le="+Inf"}', values: '0+100x60'}
+      - {series: 'raft_tick_delay_seconds_bucket{job="raftwright",instance="127.0.0.1:9500",node="n0",le="0.064"}', values: '0+0x60'}
+      - {series: 'raft_tick_delay_seconds_bucket{job="raftwright",instance="127.0.0.1:9500",node="n0",le="0.096"}', values: '0+100x60'}
+      - {series: 'raft_tick_delay_seconds_bucket{job="raftwright",instance="127.0.0.1:9500",node="n0",le="+Inf"}', values: '0+100x60'}
+    promql_expr_test:
+      - expr: 'ALERTS'
+        eval_time: 10m
+        exp_samples: []
+
   - name: 'RaftwrightFailingProposals: fires when 10 % of proposals fail'
     interval: 15s
     input_series:

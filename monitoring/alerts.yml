@@ -4,6 +4,9 @@
 #     promtool test rules monitoring/alerts.test.yml
 #
 # Severity: critical means a current or imminent outage; warning needs attention today; info needs no action.
+#
+# The threshold of a quantile must be a bucket bound. Within a bucket, histogram_quantile only interpolates,
+# and the alert would fire for latencies below the threshold.
 
 groups:
   - name: raftwright
@@ -129,7 +132,7 @@ groups:
       - alert: RaftwrightSlowFsync
         expr: |-
           histogram_quantile(0.99, sum by (job, test_run, instance, node, le) (
-            rate(raft_wal_fsync_duration_seconds_bucket{job=~"raftwright.*"}[5m]))) > 0.1
+            rate(raft_wal_fsync_duration_seconds_bucket{job=~"raftwright.*"}[5m]))) > 0.096
           unless on (job, test_run) test_run:raftwright_ended
         for: 5m
         labels: {severity: warning}
@@ -143,7 +146,7 @@ groups:
       - alert: RaftwrightSlowCommits
         expr: |-
           histogram_quantile(0.99, sum by (job, test_run, instance, node, le) (
-            rate(raft_commit_duration_seconds_bucket{job=~"raftwright.*"}[5m]))) > 0.25
+            rate(raft_commit_duration_seconds_bucket{job=~"raftwright.*"}[5m]))) > 0.256
           unless on (job, test_run) test_run:raftwright_ended
         for: 5m
         labels: {severity: warning}
@@ -240,7 +243,7 @@ groups:
       - alert: RaftwrightHeldUp
         expr: |-
           histogram_quantile(0.99, sum by (job, test_run, instance, node, le) (
-            rate(raft_tick_delay_seconds_bucket{job=~"raftwright.*"}[5m]))) > 0.1
+            rate(raft_tick_delay_seconds_bucket{job=~"raftwright.*"}[5m]))) > 0.096
           unless on (job, test_run) test_run:raftwright_ended
         for: 5m
         labels: {severity: warning}

@@ -304,11 +304,25 @@ tests:
         eval_time: 1m30s
         exp_samples:
           - labels: >-
-              ALERTS{alertname="RaftwrightRestarts",alertstate="firing",severity="warning",job="raftwright",instance="127.0.0.1:9500",node="n0"}
+              ALERTS{alertname="RaftwrightRestarts",alertstate="firing",severity="warning",job="raftwright",node="n0"}
             value: 1
       - expr: 'ALERTS{alertname="RaftwrightRestarts",alertstate="firing"}'
         eval_time: 22m
         exp_samples: []
+
+  - name: 'RaftwrightRestarts: fires for a node that gets a new port at each start'
+    interval: 15s
+    input_series:
+      - {series: 'process_start_time_seconds{job="raftwright",instance="127.0.0.1:40000",node="n0"}', values: '0 0 stale'}
+      - {series: 'process_start_time_seconds{job="raftwright",instance="127.0.0.1:40001",node="n0"}', values: '_ _ 30 30 stale'}
+      - {series: 'process_start_time_seconds{job="raftwright",instance="127.0.0.1:40002",node="n0"}', values: '_ _ _ _ 60 60 stale'}
+      - {series: 'process_start_time_seconds{job="raftwright",instance="127.0.0.1:40003",node="n0"}', values: '_ _ _ _ _ _ 90 90 stale'}
+    promql_expr_test:
+      - expr: 'ALERTS{alertname="RaftwrightRestarts",alertstate="firing"}'
+        eval_time: 2m
+        exp_samples:
+          - labels: 'ALERTS{alertname="RaftwrightRestarts",alertstate="firing",severity="warning",job="raftwright",node="n0"}'
+            value: 1
 
   - name: 'RaftwrightSlowFsync: fires when 2 % of fsyncs stay slow'
     interval: 15s
@@ -618,6 +632,7 @@ tests:
     interval: 15s
     input_series:
       - {series: 'up{job="raftwright",instance="127.0.0.1:9500",node="n0",test_run="a"}', values: '1+0x12'}
+      - {series: 'raft_has_leader{job="raftwright",instance="127.0.0.1:9500",node="n0",test_run="a"}', values: '1+0x12'}
       - {series: 'up{job="raftwright",instance="127.0.0.1:9501",node="n1",test_run="a"}', values: '1 0+0x11'}
     promql_expr_test:
       - expr: 'ALERTS{alertstate="firing"}'
@@ -626,7 +641,7 @@ tests:
           - labels: 'ALERTS{alertname="RaftwrightMemberDown",alertstate="firing",severity="warning",job="raftwright",instance="127.0.0.1:9501",node="n1",test_run="a"}'
             value: 1
 
-  - name: 'outside a test run, the last node that goes down also raises an alert'
+  - name: 'outside a test run, the last node that goes down also raises the critical alert'
     interval: 15s
     input_series:
       - {series: 'up{job="raftwright",instance="127.0.0.1:9500",node="n0"}', values: '1 0+0x11'}
@@ -635,4 +650,6 @@ tests:
         eval_time: 2m
         exp_samples:
           - labels: 'ALERTS{alertname="RaftwrightMemberDown",alertstate="firing",severity="warning",job="raftwright",instance="127.0.0.1:9500",node="n0"}'
+            value: 1
+          - labels: 'ALERTS{alertname="RaftwrightNoLeader",alertstate="firing",severity="critical",job="raftwright"}'
             value: 1

@@ -20,7 +20,7 @@ groups:
 
       - alert: RaftwrightNoLeader
         expr: |-
-          max by (job, test_run) (raft_has_leader{job=~"raftwright.*"}) == 0
+          max by (job, test_run) (raft_has_leader{job=~"raftwright.*"} or up{job=~"raftwright.*"} == 0) == 0
           unless on (job, test_run) test_run:raftwright_ended
         for: 15s
         labels: {severity: critical}
@@ -120,9 +120,10 @@ groups:
             The node truncated a torn write at startup. No acknowledged write was lost. If there was no
             crash, check the disk.
 
+      # A node may restart at another address, which changes its instance label.
       - alert: RaftwrightRestarts
         expr: |-
-          changes(process_start_time_seconds{job=~"raftwright.*"}[15m]) > 2
+          changes(max without (instance) (process_start_time_seconds{job=~"raftwright.*"})[15m:5s]) > 2
           unless on (job, test_run) test_run:raftwright_ended
         labels: {severity: warning}
         annotations:

@@ -653,3 +653,18 @@ tests:
             value: 1
           - labels: 'ALERTS{alertname="RaftwrightNoLeader",alertstate="firing",severity="critical",job="raftwright"}'
             value: 1
+
+  - name: 'the leaders of two test runs whose series overlap raise no alert'
+    interval: 15s
+    input_series:
+      - {series: 'raft_is_leader{job="raftwright",instance="127.0.0.1:9500",node="n0",test_run="a"}', values: '1+0x8'}
+      - {series: 'raft_term{job="raftwright",instance="127.0.0.1:9500",node="n0",test_run="a"}', values: '1+0x8'}
+      - {series: 'raft_last_log_index{job="raftwright",instance="127.0.0.1:9500",node="n0",test_run="a"}', values: '1+0x8'}
+      - {series: 'raft_is_leader{job="raftwright",instance="127.0.0.1:9500",node="n0",test_run="b"}', values: '1+0x8'}
+      - {series: 'raft_term{job="raftwright",instance="127.0.0.1:9500",node="n0",test_run="b"}', values: '1+0x8'}
+      - {series: 'raft_last_log_index{job="raftwright",instance="127.0.0.1:9500",node="n0",test_run="b"}', values: '1+0x8'}
+      - {series: 'raft_peer_match_index{job="raftwright",instance="127.0.0.1:9500",node="n0",test_run="b",peer="n1"}', values: '1+0x8'}
+    promql_expr_test:
+      - expr: 'ALERTS'
+        eval_time: 1m
+        exp_samples: []

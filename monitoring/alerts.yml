@@ -34,10 +34,9 @@ groups:
 
       - alert: RaftwrightTwoLeadersInOneTerm
         expr: |-
-          count by (job) (
+          count by (job, test_run) (
             (raft_is_leader{job=~"raftwright.*"} == 1)
-            and on (job, instance)
-            (raft_term == on (job) group_left () max by (job) (raft_term))
+            and (raft_term == on (job, test_run) group_left () max by (job, test_run) (raft_term))
           ) > 1
         labels: {severity: critical}
         annotations:
@@ -49,7 +48,7 @@ groups:
             modify the data directories.
 
       - alert: RaftwrightTwoLeaders
-        expr: sum by (job) (raft_is_leader{job=~"raftwright.*"}) > 1
+        expr: sum by (job, test_run) (raft_is_leader{job=~"raftwright.*"}) > 1
         for: 30s
         labels: {severity: warning}
         annotations:
@@ -188,7 +187,7 @@ groups:
       - alert: RaftwrightFollowerLags
         expr: |-
           raft_last_log_index{job=~"raftwright.*"}
-          - on (job, instance) group_right () raft_peer_match_index > 1000
+          - ignoring (peer) group_right () raft_peer_match_index > 1000
         for: 2m
         labels: {severity: warning}
         annotations:

@@ -62,3 +62,25 @@ test('the last contact includes neither the age of the scrape nor clock skew', {
     'node="n0",peer="n2"': 12,
   });
 });
+
+test('panels that join series work while the series of two test runs overlap', { skip }, () => {
+  const scrapes = Object.fromEntries(
+    ['node="n0",test_run="a"', 'node="n0",test_run="b"'].flatMap((node) => [
+      [`raft_state{${node},state="follower"}`, '0'],
+      [`raft_state{${node},state="pre_candidate"}`, '0'],
+      [`raft_state{${node},state="candidate"}`, '0'],
+      [`raft_state{${node},state="leader"}`, '1'],
+      [`raft_peer_state{${node},peer="n1",state="replicate"}`, '0'],
+      [`raft_peer_state{${node},peer="n1",state="probe"}`, '1'],
+      [`raft_peer_state{${node},peer="n1",state="snapshot"}`, '0'],
+      [`raft_last_log_index{${node}}`, '10'],
+      [`raft_peer_match_index{${node},peer="n1"}`, '7'],
+    ]),
+  );
+  assertPanel('Roles', scrapes, '0s', { 'node="n0"': 4 });
+  assertPanel('Follower replication state', scrapes, '0s', { 'node="n0",peer="n1"': 2 });
+  assertPanel('Lag of followers', scrapes, '0s', {
+    'node="n0",peer="n1",test_run="a"': 3,
+    'node="n0",peer="n1",test_run="b"': 3,
+  });
+});

@@ -267,6 +267,40 @@ tests:
               ALERTS{alertname="RaftwrightStoppedForGood",alertstate="firing",severity="critical",job="raftwright",instance="127.0.0.1:9500",node="n0"}
             value: 1
 
+  - name: 'RaftwrightDamaged: fires while a library node or a member of the store has a corrupt file'
+    interval: 15s
+    input_series:
+      - {series: 'raft_damaged{job="raftwright",instance="127.0.0.1:9500",node="n0"}', values: '0 1 0'}
+      - {series: 'raftwright_damaged{job="raftwright-store",instance="127.0.0.1:2379",node="n1"}', values: '0 1 0'}
+    promql_expr_test:
+      - expr: 'ALERTS{alertname="RaftwrightDamaged",alertstate="firing"}'
+        eval_time: 15s
+        exp_samples:
+          - labels: >-
+              ALERTS{alertname="RaftwrightDamaged",alertstate="firing",severity="warning",job="raftwright",instance="127.0.0.1:9500",node="n0"}
+            value: 1
+          - labels: >-
+              ALERTS{alertname="RaftwrightDamaged",alertstate="firing",severity="warning",job="raftwright-store",instance="127.0.0.1:2379",node="n1"}
+            value: 1
+      - expr: 'ALERTS{alertname="RaftwrightDamaged",alertstate="firing"}'
+        eval_time: 30s
+        exp_samples: []
+
+  - name: 'RaftwrightStatesDiffer: fires for a limited time after a comparison has failed'
+    interval: 15s
+    input_series:
+      - {series: 'raft_divergences_total{job="raftwright",instance="127.0.0.1:9500",node="n0"}', values: '0+0x8 1+0x90'}
+    promql_expr_test:
+      - expr: 'ALERTS{alertname="RaftwrightStatesDiffer",alertstate="firing"}'
+        eval_time: 3m
+        exp_samples:
+          - labels: >-
+              ALERTS{alertname="RaftwrightStatesDiffer",alertstate="firing",severity="warning",job="raftwright",instance="127.0.0.1:9500",node="n0"}
+            value: 1
+      - expr: 'ALERTS{alertname="RaftwrightStatesDiffer",alertstate="firing"}'
+        eval_time: 20m
+        exp_samples: []
+
   - name: 'RaftwrightLogRepaired: fires for a limited time after startup'
     interval: 15s
     input_series:

@@ -108,6 +108,25 @@ groups:
             running, but rejects all requests. Its stderr and status page give the cause. Fix the disk,
             inspect the data with "raftwright wal", and restart the node.
 
+      - alert: RaftwrightDamaged
+        expr: raft_damaged{job=~"raftwright.*"} == 1 or raftwright_damaged{job=~"raftwright.*"} == 1
+        labels: {severity: warning}
+        annotations:
+          summary: '{{ $labels.node }} of {{ $labels.job }} has a corrupt file'
+          description: >-
+            The cluster has one intact replica fewer until the node is repaired or replaced. For the
+            store, "raftwright ctl doctor" gives the file and the remedy; for a library node, explain()
+            does. Check the disk.
+
+      - alert: RaftwrightStatesDiffer
+        expr: increase(raft_divergences_total{job=~"raftwright.*"}[15m]) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: '{{ $labels.node }} of {{ $labels.job }} has found that the states of nodes differ'
+          description: >-
+            The state machine is nondeterministic, or the nodes run different code. The process warnings
+            and explain() say which nodes differ, and whether one has diverged and stopped serving.
+
       - alert: RaftwrightLogRepaired
         expr: |-
           raft_wal_repairs_total{job=~"raftwright.*"} > 0

@@ -80,10 +80,11 @@ test('every alert has a severity, a summary and a description', () => {
   }
 });
 
-/** Whether `metric` is one of the store-specific metrics listed in docs/store/monitoring.md. */
-const isStoreMetric = (metric: string): boolean =>
-  metric.startsWith('raftwright_') &&
-  readFileSync(repositoryFile('docs/store/monitoring.md'), 'utf8').includes(`\`${metric}\``);
+/** Whether `metric` is documented as specific to the store or to the library. */
+function isSpecificMetric(metric: string): boolean {
+  const page = `docs/${metric.startsWith('raftwright_') ? 'store' : 'library'}/monitoring.md`;
+  return readFileSync(repositoryFile(page), 'utf8').includes(`\`${metric}\``);
+}
 
 test('alert expressions use only metrics that nodes export', () => {
   for (const { name, expression } of alerts) {
@@ -93,7 +94,7 @@ test('alert expressions use only metrics that nodes export', () => {
       assert.ok(
         metric === 'up' ||
           rules.includes(`- record: ${metric}\n`) ||
-          isStoreMetric(metric) ||
+          isSpecificMetric(metric) ||
           familyOf(metric) !== undefined,
         `${name} reads ${metric}`,
       );
@@ -103,6 +104,6 @@ test('alert expressions use only metrics that nodes export', () => {
 
 test('alert descriptions mention only existing metrics', () => {
   for (const [word] of rules.matchAll(/\b(?:raft|kv|process|nodejs|maelstrom)_[a-z0-9_]+\b/g)) {
-    assert.ok(familyOf(word) ?? familyOf(`${word}_sum`), word);
+    assert.ok(familyOf(word) ?? familyOf(`${word}_sum`) ?? isSpecificMetric(word), word);
   }
 });

@@ -84,3 +84,11 @@ test('panels that join series work while the series of two test runs overlap', {
     'node="n0",peer="n1",test_run="b"': 3,
   });
 });
+
+test('a restarted node that catches up does not raise the commit rate', { skip }, () => {
+  const scrapes = {
+    'raft_commit_index{node="n0"}': '10000+50x24',
+    'raft_commit_index{node="n1"}': '_x18 0 10950+50x5',
+  };
+  assertPanel('Committed', scrapes, '2m', { '': 10 });
+});

@@ -44,6 +44,22 @@ test('every dashboard panel has a description and a unit, and uses the selected 
   assert.ok(dashboard.schemaVersion >= 38, 'expected the schema version of Grafana 10 or later');
 });
 
+test('stat panels query only the present, so that they show no former leader or outdated value', () => {
+  const stats = dashboard.panels.filter(({ type }) => type === 'stat');
+  assert.ok(stats.length > 0);
+  for (const { title, targets = [] } of stats) {
+    for (const { instant, range } of targets) assert.ok(instant && !range, title);
+  }
+});
+
+test('state timelines are not coloured by thresholds, which would replace the names of the states', () => {
+  const timelines = dashboard.panels.filter(({ type }) => type === 'state-timeline');
+  assert.ok(timelines.length > 0);
+  for (const { title, fieldConfig } of timelines) {
+    assert.notEqual(fieldConfig?.defaults.color.mode, 'thresholds', title);
+  }
+});
+
 test('the dashboard has variables for the data source, cluster and node', () => {
   const variables = dashboard.templating.list.map(({ name, type }) => `${name}: ${type}`);
   assert.deepEqual(variables, ['datasource: datasource', 'job: query', 'node: query']);

@@ -15,11 +15,15 @@ export interface Panel {
     readonly w: number;
     readonly h: number;
   };
-  readonly fieldConfig?: { readonly defaults: { readonly unit: string } };
+  readonly fieldConfig?: {
+    readonly defaults: { readonly unit: string; readonly color: { readonly mode: string } };
+  };
   readonly targets?: readonly {
     readonly refId: string;
     readonly expr: string;
     readonly legendFormat: string;
+    readonly instant?: boolean;
+    readonly range?: boolean;
     readonly datasource: { readonly uid: string };
   }[];
 }

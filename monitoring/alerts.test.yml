@@ -151,6 +151,25 @@ tests:
               ALERTS{alertname="RaftwrightTwoLeadersInOneTerm",alertstate="firing",severity="critical",job="raftwright"}
             value: 1
 
+  - name: 'RaftwrightTwoLeadersInOneTerm: in a test run, waits until the targets of a new process are current'
+    interval: 15s
+    input_series:
+      - {series: 'raft_is_leader{job="raftwright",instance="127.0.0.1:9500",node="n0",test_run="a"}', values: '1+0x9'}
+      - {series: 'raft_is_leader{job="raftwright",instance="127.0.0.1:9501",node="n1",test_run="a"}', values: '0+0x3 1+0x5'}
+      - {series: 'raft_term{job="raftwright",instance="127.0.0.1:9500",node="n0",test_run="a"}', values: '1+0x9'}
+      - {series: 'raft_term{job="raftwright",instance="127.0.0.1:9501",node="n1",test_run="a"}', values: '1+0x9'}
+      - {series: 'process_start_time_seconds{job="raftwright",instance="127.0.0.1:9501",node="n1",test_run="a"}', values: '0+0x3 57+0x5'}
+    promql_expr_test:
+      - expr: 'ALERTS{alertname="RaftwrightTwoLeadersInOneTerm",alertstate="firing"}'
+        eval_time: 1m
+        exp_samples: []
+      - expr: 'ALERTS{alertname="RaftwrightTwoLeadersInOneTerm",alertstate="firing"}'
+        eval_time: 1m30s
+        exp_samples:
+          - labels: >-
+              ALERTS{alertname="RaftwrightTwoLeadersInOneTerm",alertstate="firing",severity="critical",job="raftwright",test_run="a"}
+            value: 1
+
   - name: 'RaftwrightTwoLeaders: fires when the old leader does not step down'
     interval: 15s
     input_series:

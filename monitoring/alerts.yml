@@ -32,11 +32,13 @@ groups:
             raft_elections_started_total: pre-votes without votes mean that the nodes cannot reach each
             other. Each node's status page lists the missing votes.
 
+      # A test run reuses the ports of the previous one, so its nodes may at first be scraped with that run's label.
       - alert: RaftwrightTwoLeadersInOneTerm
         expr: |-
           count by (job, test_run) (
             (raft_is_leader{job=~"raftwright.*"} == 1)
             and (raft_term == on (job, test_run) group_left () max by (job, test_run) (raft_term))
+            unless time() - process_start_time_seconds{test_run!=""} < 20
           ) > 1
         labels: {severity: critical}
         annotations:

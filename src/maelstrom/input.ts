@@ -22,8 +22,12 @@ export function readChunks(
   input: Readable | undefined,
   onChunk: (chunk: Buffer) => void,
 ): Readable {
-  if (input === undefined && isPipe(stdinFd)) return readPipe(stdinFd, onChunk);
   // Files and terminals cannot be read through a socket.
+  if (input === undefined && isPipe(stdinFd)) {
+    const socket = readPipe(stdinFd, onChunk);
+    // Bun does not open the descriptor: its socket stays unconnected, and never reads.
+    if (!socket.pending) return socket;
+  }
   return (input ?? process.stdin).on('data', onChunk);
 }
 

@@ -61,6 +61,23 @@ test('a node reads all lines from a pipe, even those that span read buffers', as
   assert.equal((await ended)[0], 0);
 });
 
+test('a node reads a pipe in a runtime whose sockets ignore the option fd, such as Bun', () => {
+  const ignoreFd = `
+    import { syncBuiltinESMExports } from 'node:module';
+    import net from 'node:net';
+    void [process.stdin, process.stdout];
+    net.Socket = class extends net.Socket {
+      constructor({ fd, ...options }) { super(options); }
+    };
+    syncBuiltinESMExports();`;
+  const preload = `data:text/javascript,${encodeURIComponent(ignoreFd)}`;
+  const { stdout, status } = spawnSync(process.execPath, ['--import', preload, ...command], {
+    input: init,
+    encoding: 'utf8',
+  });
+  assert.deepEqual([repliesIn(stdout), status], [[{ in_reply_to: 1, type: 'init_ok' }], 0]);
+});
+
 test('a slow stdout reader still gets every reply after stdin has ended', async () => {
   const child = spawn(process.execPath, command, { stdio: ['pipe', 'pipe', 'inherit'] });
   const echo = 'x'.repeat(1_000_000);

@@ -9,7 +9,7 @@
  * - Retries, sessions and deadlines. If a message is lost, the client times out. A duplicated
  *   request would be applied twice, but Maelstrom duplicates nothing.
  * - Validation. A malformed line crashes the node.
- * - Pacing and relaying, which are not part of Raft.
+ * - Batching and relaying, which are not part of Raft.
  */
 
 import { randomInt } from 'node:crypto';

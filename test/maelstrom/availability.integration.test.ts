@@ -146,20 +146,3 @@ test('a leader that has lost its quorum appends no new entries', async () => {
   assert.equal((await first).body?.['code'], 0, 'the appended write gets an indefinite error');
   assert.equal((await second).body?.['code'], 11, 'the later write gets a definite error');
 });
-
-test('at 1,000 operations per second, batching keeps the cost below one message per operation', async () => {
-  const cluster = await VirtualCluster.start(3);
-  const before = cluster.messages;
-  const pending: Promise<TimedReply>[] = [];
-  for (let count = 0; count < 2000; count++) {
-    const name = cluster.names[count % 3] ?? '';
-    pending.push(count % 2 === 0 ? cluster.write(name, 1, count) : cluster.read(name, 2));
-    await cluster.clock.advance(1);
-  }
-  await cluster.clock.advance(100);
-  const answers = await Promise.all(pending);
-  assert.ok(answers.every(isServed));
-  const perOperation = (cluster.messages - before) / answers.length;
-  assert.ok(perOperation < 1, `${perOperation} messages per operation`);
-  assert.ok(maxLatencyMs(answers) < 60, `the slowest request took ${maxLatencyMs(answers)} ms`);
-});

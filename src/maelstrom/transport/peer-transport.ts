@@ -1,12 +1,12 @@
 /**
  * The transport between Maelstrom nodes. An outgoing message passes through three layers, and each wraps the next:
  *
- *     PacingTransport      delays and merges messages while the node is busy    pacing.ts
+ *     BatchingTransport    holds messages while a response is outstanding       batching.ts
  *       RelayingTransport  routes around broken links                           replica/relaying
  *         PeerLinks        bundles each peer's packets into one line            peer-links.ts
  *
- * An incoming message is unpacked, and passes through only the relaying layer. These layers are not part of Raft: to
- * the Raft core, they look like a network with delays.
+ * An incoming message is unpacked, and passes through the layers in reverse. These layers are not part of Raft: to the
+ * Raft core, they look like a network with delays.
  */
 
 import type { SessionCommand, SessionResult } from '../../machine/session-command.ts';
@@ -16,7 +16,6 @@ import { asNodeId, createRandom } from '../../raft/index.ts';
 import { DirectTransport, type DirectTransportOptions } from '../../replica/direct-transport.ts';
 import {
   type Addressed,
-  defaultTickMs,
   parsePeerMessage,
   peerMessageKinds,
   RelayingTransport,
@@ -28,19 +27,17 @@ import {
 import { jsonFieldsOf } from '../../replica/message-fields.ts';
 import { packetFields } from '../../replica/relaying/packet-fields.ts';
 import type { ReplicaMessage } from '../../replica/replica-options.ts';
-import { cpuLoadFor } from '../cpu-load.ts';
 import { malformed } from '../errors.ts';
 import type { Body } from '../message.ts';
 import type { MaelstromNode } from '../node.ts';
-import type { ServingReplica } from '../observer.ts';
 import type { ServeOptions } from '../serve-options.ts';
-import { PacingTransport } from './pacing.ts';
+import { BatchingTransport } from './batching.ts';
 import { PeerLinks } from './peer-links.ts';
 import { packetTypes, parsePackets } from './peer-packets.ts';
 
 type PeerOptions = Pick<
   ServeOptions<never, never, never, unknown>,
-  'clock' | 'observer' | 'relaying' | 'tickMs'
+  'clock' | 'observer' | 'relaying'
 >;
 
 /** A node's connection with the other nodes. */
@@ -68,10 +65,13 @@ export class PeerTransport<Command, Result> {
     seed: number,
     replica: () => Replica<Command, Query, Result> | undefined,
   ): Transport<SessionCommand<Command>, SessionResult<Result>> {
-    const { clock = realClock, relaying = true, tickMs = defaultTickMs } = this.#options;
+    const { clock = realClock, relaying = true } = this.#options;
     const id = asNodeId(this.#node.id);
     const nodes = this.#node.nodeIds.map(asNodeId);
-    const links = this.#openLinks((message) => replica()?.receive(message));
+    const links = this.#openLinks((message) => {
+      batching.recordReceived(message);
+      replica()?.receive(message);
+    });
     const routing = relaying
       ? new RelayingTransport({
           ...links,
@@ -83,12 +83,15 @@ export class PeerTransport<Command, Result> {
         })
       : new DirectTransport(links);
     this.#routing = routing;
-    return new PacingTransport(routing, {
-      clock,
-      peers: nodes.filter((other) => other !== id),
-      cpuLoad: cpuLoadFor(clock),
-      roundTripMs: () => medianRoundTripTicks(replica()) * tickMs,
-    });
+    const batching = new BatchingTransport<SessionCommand<Command>, SessionResult<Result>>(
+      routing,
+      {
+        clock,
+        clusterSize: nodes.length,
+        electionTimeoutMs: () => replica()?.patienceMs() ?? 0,
+      },
+    );
+    return batching;
   }
 
   #openLinks(
@@ -140,10 +143,4 @@ export function sessionWireFormat<Command, Result>(
     parseCommand: (value) => parseSessionCommand(value, (inner) => machine.parseCommand(inner)),
     parseResult: (value) => parseSessionResult(value, (inner) => machine.parseResult(inner)),
   };
-}
-
-/** The median round-trip time to this node's followers, in ticks; 0 if this node is not the leader. */
-function medianRoundTripTicks(replica: ServingReplica | undefined): number {
-  const ticks = (replica?.status().peers ?? []).flatMap((peer) => peer.roundTripTicks ?? []);
-  return ticks.sort((a, b) => a - b)[ticks.length >> 1] ?? 0;
 }

@@ -1,17 +1,46 @@
-/** A queued outgoing message is dropped only if a later message makes it redundant. */
+/** Which response answers a request, and which queued message a later one makes redundant. */
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { isOutdated } from '../../src/maelstrom/transport/pacing.ts';
+import { answers, supersedes } from '../../src/maelstrom/transport/message-pairs.ts';
 import type { PeerMessage } from '../../src/replica/transport.ts';
 
 type Fields = { readonly kind: string; readonly [field: string]: unknown };
 
 const isSuperseded = (earlier: Fields, later: Fields): boolean =>
-  isOutdated(
-    { term: 1, ...earlier } as unknown as PeerMessage<unknown, unknown>,
+  supersedes(
     { term: 1, ...later } as unknown as PeerMessage<unknown, unknown>,
+    { term: 1, ...earlier } as unknown as PeerMessage<unknown, unknown>,
   );
+
+const isAnswer = (request: Fields, response: Fields): boolean =>
+  answers(
+    response as unknown as PeerMessage<unknown, unknown>,
+    request as unknown as PeerMessage<unknown, unknown>,
+  );
+
+test('an append is answered by a response that covers its last entry, or by its rejection', () => {
+  const append = { kind: 'appendRequest', prevIndex: 4, entries: [{}, {}] };
+  const isAnsweredBy = (result: Fields): boolean =>
+    isAnswer(append, { kind: 'appendResponse', result });
+  assert.ok(isAnsweredBy({ kind: 'accepted', matchIndex: 6 }));
+  assert.ok(!isAnsweredBy({ kind: 'accepted', matchIndex: 5 }));
+  assert.ok(isAnsweredBy({ kind: 'inconsistent', prevIndex: 4 }));
+  assert.ok(!isAnsweredBy({ kind: 'inconsistent', prevIndex: 3 }));
+  assert.ok(!isAnswer(append, { kind: 'heartbeatResponse', matchIndex: 6 }));
+});
+
+test('a response does not answer a request that was sent after its own', () => {
+  for (const [name, field] of [
+    ['heartbeat', 'round'],
+    ['readIndex', 'sequence'],
+    ['forward', 'attempt'],
+  ] as const) {
+    const request = { kind: `${name}Request`, [field]: 7 };
+    assert.ok(isAnswer(request, { kind: `${name}Response`, [field]: 7 }), name);
+    assert.ok(!isAnswer(request, { kind: `${name}Response`, [field]: 6 }), name);
+  }
+});
 
 test('a queued heartbeat, commit hint or read index request is superseded by a later one from the same term', () => {
   for (const kind of ['commitHint', 'heartbeatRequest', 'heartbeatResponse', 'readIndexRequest']) {

@@ -1,0 +1,187 @@
+/** Tests when `BatchingTransport` sends a message, and what that means for the latency and cost of a cluster. */
+
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { VirtualClock } from '../../src/lab/model/time/virtual-clock.ts';
+import { BatchingTransport } from '../../src/maelstrom/transport/batching.ts';
+import type { PeerMessage } from '../../src/replica/index.ts';
+import { type TimedReply, VirtualCluster } from './virtual-cluster.ts';
+
+/** The transport of node n1, which records what it sends to n2. */
+class Sender {
+  readonly clock = new VirtualClock();
+  /** The message kinds of each batch, by the time at which it left. */
+  readonly batches = new Map<number, string[]>();
+  readonly #transport: BatchingTransport<string, string>;
+  #attempts = 0;
+
+  constructor(clusterSize = 5, electionTimeoutMs = 1000) {
+    const send = ({ kind }: { readonly kind: string }): void => {
+      const nowMs = this.clock.now();
+      this.batches.set(nowMs, [...(this.batches.get(nowMs) ?? []), kind]);
+    };
+    this.#transport = new BatchingTransport(
+      { send, reaches: () => true, stop() {} },
+      { clock: this.clock, clusterSize, electionTimeoutMs: () => electionTimeoutMs },
+    );
+  }
+
+  get times(): number[] {
+    return [...this.batches.keys()];
+  }
+
+  send(kind: string, fields: object = {}): void {
+    const message = { kind, from: 'n1', to: 'n2', term: 1, ...fields };
+    this.#transport.send(message as unknown as PeerMessage<string, string>);
+  }
+
+  receive(kind: string, fields: object): void {
+    const message = { kind, from: 'n2', to: 'n1', term: 1, ...fields };
+    this.#transport.recordReceived(message as unknown as PeerMessage<string, string>);
+  }
+
+  /** Forwards a command every millisecond. Attempts are numbered from 1. */
+  async forward(count: number): Promise<void> {
+    for (let at = 0; at < count; at++) {
+      this.send('forwardRequest', { attempt: ++this.#attempts });
+      await this.clock.advance(1);
+    }
+  }
+}
+
+test('a message to an idle peer leaves at once, however many came before it', async () => {
+  const sender = new Sender();
+  for (let attempt = 1; attempt <= 100; attempt++) {
+    await sender.forward(1);
+    sender.receive('forwardResponse', { attempt });
+  }
+  assert.deepEqual(
+    sender.times,
+    Array.from({ length: 100 }, (_, at) => at),
+  );
+});
+
+test('messages accumulate while a batch is unanswered, and leave with its response', async () => {
+  const sender = new Sender();
+  await sender.forward(3);
+  sender.receive('forwardResponse', { attempt: 1 });
+  await sender.clock.advance(100);
+  assert.deepEqual(
+    [...sender.batches],
+    [
+      [0, ['forwardRequest']],
+      [3, ['forwardRequest', 'forwardRequest']],
+    ],
+  );
+});
+
+test('each unanswered batch lengthens the delay of the next one by 1 ms per peer', async () => {
+  const sender = new Sender(5);
+  await sender.forward(45);
+  assert.deepEqual(sender.times, [0, 4, 12, 24, 40]);
+});
+
+test('a silent peer gets a batch every quarter of the election timeout', async () => {
+  const sender = new Sender(5, 140);
+  await sender.forward(5000);
+  const gaps = sender.times.slice(1).map((ms, at) => ms - (sender.times[at] ?? 0));
+  assert.equal(Math.max(...gaps), 35);
+  assert.equal(gaps.at(-1), 35);
+});
+
+test('one response ends the delay after any number of lost batches', async () => {
+  const sender = new Sender();
+  await sender.forward(20_000);
+  await sender.clock.advance(1000);
+  await sender.forward(1);
+  sender.receive('forwardResponse', { attempt: 20_001 });
+  await sender.forward(1);
+  assert.deepEqual(sender.times.slice(-2), [21_000, 21_001]);
+});
+
+test('acknowledgements, elections and snapshots never wait, and take queued messages along', async () => {
+  for (const kind of ['appendResponse', 'preVoteRequest', 'voteResponse', 'snapshotRequest']) {
+    const sender = new Sender();
+    await sender.forward(2);
+    sender.send(kind);
+    await sender.clock.advance(0);
+    assert.deepEqual(sender.batches.get(2), ['forwardRequest', kind]);
+  }
+});
+
+test('a batch has only the last of several heartbeats', async () => {
+  const sender = new Sender();
+  for (const round of [1, 2, 3]) sender.send('heartbeatRequest', { round });
+  await sender.clock.advance(1);
+  assert.deepEqual([...sender.batches], [[0, ['heartbeatRequest']]]);
+});
+
+test('a leader of 25 nodes spaces its broadcasts, but not its responses', async () => {
+  const sender = new Sender(25);
+  sender.send('heartbeatRequest', { round: 1 });
+  await sender.clock.advance(1);
+  sender.receive('heartbeatResponse', { round: 1 });
+  sender.send('forwardResponse');
+  await sender.clock.advance(1);
+  sender.send('heartbeatRequest', { round: 2 });
+  await sender.clock.advance(100);
+  assert.deepEqual(sender.times, [0, 1, 72]);
+});
+
+for (const size of [3, 5]) {
+  test(`a client of ${size} nodes that waits for each reply waits only for the network`, async () => {
+    const latencyMs = 0.125;
+    const cluster = await VirtualCluster.start(size, {
+      meanMs: latencyMs,
+      distribution: 'constant',
+    });
+    const writes: TimedReply[] = [];
+    const client = async (node: string): Promise<void> => {
+      while (writes.length < 200) writes.push(await cluster.write(node, 1, writes.length));
+    };
+    await Promise.all([client(cluster.followers[0] ?? ''), cluster.clock.advance(20_000)]);
+    assert.ok(writes.every(({ body }) => body?.type === 'write_ok'));
+    // A write at a follower takes four hops. It may also wait for the response to a heartbeat.
+    const hops = writes.map(({ tookMs }) => tookMs / latencyMs).sort((a, b) => a - b);
+    assert.equal(Math.round(hops[100] ?? 0), 4);
+    assert.ok(Math.max(...hops) <= 6, `${Math.max(...hops)} hops`);
+  });
+}
+
+/** Sends writes and reads to all nodes in turn, and returns the cost per operation and the longest latency. */
+async function runAtRate(
+  latencyMs: number,
+  perSecond: number,
+): Promise<{ readonly messages: number; readonly maxMs: number }> {
+  const cluster = await VirtualCluster.start(3, { meanMs: latencyMs, distribution: 'constant' });
+  await cluster.clock.advance(10_000);
+  await cluster.askAndWait(cluster.leader, { type: 'write', key: 1, value: 0 });
+  const before = cluster.messages;
+  const pending: Promise<TimedReply>[] = [];
+  for (let count = 0; count < 1000; count++) {
+    const name = cluster.names[count % 3] ?? '';
+    pending.push(count % 2 === 0 ? cluster.write(name, 1, count) : cluster.read(name, 1));
+    await cluster.clock.advance(1000 / perSecond);
+  }
+  await cluster.clock.advance(20 * latencyMs);
+  const messages = (cluster.messages - before) / pending.length;
+  await cluster.clock.advance(5000);
+  const replies = await Promise.all(pending);
+  assert.ok(replies.every(({ body }) => body?.type.endsWith('_ok')));
+  return { messages, maxMs: Math.max(...replies.map(({ tookMs }) => tookMs)) };
+}
+
+test('batches grow with the load, so an operation costs less than one message', async () => {
+  const { messages, maxMs } = await runAtRate(0.5, 10_000);
+  assert.ok(messages < 1, `${messages} messages per operation`);
+  assert.ok(maxMs < 10, `the slowest request took ${maxMs} ms`);
+});
+
+for (const latencyMs of [100, 300]) {
+  test(`at a latency of ${latencyMs} ms, batches are pipelined`, async () => {
+    const { messages, maxMs } = await runAtRate(latencyMs, 100);
+    assert.ok(messages < 3, `${messages} messages per operation`);
+    // A write at a follower takes four hops. Without pipelining, two of them could each wait for a round trip.
+    assert.ok(maxMs < 5.5 * latencyMs, `the slowest request took ${maxMs} ms`);
+  });
+}

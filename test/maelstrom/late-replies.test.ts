@@ -6,7 +6,6 @@ import { VirtualClock } from '../../src/lab/model/time/virtual-clock.ts';
 import type { LinKvOptions } from '../../src/maelstrom/lin-kv.ts';
 import type { Body, MaelstromMessage } from '../../src/maelstrom/message.ts';
 import { MaelstromNode } from '../../src/maelstrom/node.ts';
-import { replyCutoffMs } from '../../src/maelstrom/quirks/client-timeout.ts';
 import { serveWorkload } from '../../src/maelstrom/serve-workload.ts';
 import { MemoryStore } from '../../src/persistence/memory.ts';
 import type { Clock } from '../../src/replica/index.ts';
@@ -77,12 +76,6 @@ test('a reply is dropped if it would arrive after the client has timed out', asy
     11,
     'a longer request timeout extends the cutoff',
   );
-});
-
-test('under CPU starvation, replies are dropped after half of the client timeout', () => {
-  assert.equal(replyCutoffMs('g-set', 0.9), 4900);
-  assert.equal(replyCutoffMs('g-set', 1), 2500);
-  assert.equal(replyCutoffMs('lin-kv', 1), Number.POSITIVE_INFINITY);
 });
 
 test('a request that waited during a long pause is not answered, but later ones are', async () => {

@@ -31,9 +31,6 @@ const timeoutLatencyFactor = 9;
 /** Caps the latency estimate. At this one-way latency, a round trip equals the maximum adaptive election timeout. */
 const maxLatencyMs = 1000;
 
-/** The CPU utilization above which the host is considered saturated. */
-const saturatedCpuLoad = 0.98;
-
 /** Whether Maelstrom removes this workload's clients after a timeout, so that a late reply has no recipient. */
 export function removesTimedOutClients(workload: string): boolean {
   return clientRemovingWorkloads.has(workload);
@@ -53,12 +50,8 @@ export function defaultRequestTimeoutMs(workload: string, meanLatencyMs: number)
 /**
  * The request age in milliseconds beyond which the node drops its reply. By then Maelstrom may have removed the
  * timed-out client. If a node replies to a removed client, Maelstrom stops reading that node's output.
- *
- * @param cpuLoad the load of Maelstrom's host, from 0 to 1. Under CPU starvation, the request and the reply may be
- * queued in Maelstrom for seconds, which the node cannot observe.
  */
-export function replyCutoffMs(workload: string, cpuLoad = 0): number {
+export function replyCutoffMs(workload: string): number {
   // Maelstrom never removes lin-kv clients after a timeout, so a late reply is harmless.
-  if (!fixedTimeoutWorkloads.has(workload)) return Number.POSITIVE_INFINITY;
-  return cpuLoad > saturatedCpuLoad ? 2500 : 4900;
+  return fixedTimeoutWorkloads.has(workload) ? 4900 : Number.POSITIVE_INFINITY;
 }

@@ -8,7 +8,6 @@
  */
 
 import { type Clock, realClock } from '../../replica/index.ts';
-import { cpuLoadFor } from '../cpu-load.ts';
 import type { Handler, MaelstromNode } from '../node.ts';
 import {
   defaultRequestTimeoutMs,
@@ -60,7 +59,6 @@ export class Deadlines {
     // clients do, and drop no replies.
     if (limitMs === Number.POSITIVE_INFINITY || this.timeoutMs(0) >= limitMs)
       return (handler) => handler;
-    const cpuLoad = isUnderMaelstrom ? cpuLoadFor(clock) : () => 0;
     let pauses: PauseDetector | null = null;
     node.onInit(() => {
       if (isUnderMaelstrom && removesTimedOutClients(workload)) pauses = new PauseDetector(clock);
@@ -71,7 +69,7 @@ export class Deadlines {
       if (pauses !== null && context.isOlderThanInit) return undefined;
       const sentMs = pauses?.earliestSentMs() ?? clock.now();
       const reply = await handler(body, context);
-      return clock.now() - sentMs > replyCutoffMs(workload, cpuLoad()) ? undefined : reply;
+      return clock.now() - sentMs > limitMs ? undefined : reply;
     };
   }
 }

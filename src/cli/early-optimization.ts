@@ -1,10 +1,11 @@
 /**
- * Shortens the JIT warm-up of a busy member. Node.js 20 has only one optimizing compiler, which is slow, and is
- * triggered late for code that runs once per batch of requests. Later versions also have a fast mid-tier compiler, and
- * different flags.
+ * Shortens the JIT warm-up of a store member or a Maelstrom node. Node.js 20 has only one optimizing compiler, which is
+ * slow, and is triggered late for code that runs once per batch of requests. Later versions also have a fast mid-tier
+ * compiler, and different flags.
  */
 
 import { setFlagsFromString } from 'node:v8';
+import { smallClusterSize } from '../raft/settings.ts';
 
 /**
  * Makes V8 optimize earlier and inline less. V8 also collects type feedback from a function's first call, so that a
@@ -15,4 +16,12 @@ export function enableEarlyOptimization(): void {
   setFlagsFromString('--interrupt-budget=2000');
   setFlagsFromString('--max-inlined-bytecode-size-cumulative=500');
   setFlagsFromString('--no-lazy-feedback-allocation');
+}
+
+/**
+ * All nodes of a Maelstrom test share one host, and each compiles the same code. In a large cluster, that takes more CPU
+ * time than it saves.
+ */
+export function optimizeEarlyIfSmall(clusterSize: number): void {
+  if (clusterSize <= smallClusterSize) enableEarlyOptimization();
 }

@@ -8,6 +8,7 @@ import { Deadlines } from '../maelstrom/quirks/deadlines.ts';
 import { findTestRun } from '../maelstrom/quirks/test-run.ts';
 import { ReplicatedMachine } from '../maelstrom/replicated-machine.ts';
 import { handleRequests } from '../maelstrom/requests.ts';
+import { optimizeEarlyIfSmall } from './early-optimization.ts';
 import { type NodeFlags, type NodeProgram, runWithFlags } from './node-flags.ts';
 import { withLogging } from './node-logging.ts';
 import { openStore } from './node-store.ts';
@@ -27,6 +28,7 @@ async function serve(flags: NodeFlags): Promise<void> {
   // The JSON loop on stdin and stdout.
   const node = new MaelstromNode({ observer: metrics.node, maxDrainMs: deadlines.maxDrainMs });
   const observer = withLogging(metrics.workload, node, flags, run);
+  node.onInit(() => optimizeEarlyIfSmall(node.nodeIds.length));
 
   // Raft, with the workload's state machine injected. For lin-kv, that is a key-value map.
   const raft = new ReplicatedMachine(node, workload.machine, {

@@ -59,7 +59,7 @@ const falsePositives = [
   'src/lab/simulate/exploration/automaton.ts: core, disk,',
 ];
 
-const commit = process.env['RELEASE'] || releases['0.5.0'];
+const commit = process.env['RELEASE'] || releases['0.6.0'];
 
 test(`the public names of commit ${commit.slice(0, 8)} still exist`, async (t) => {
   const { status, stdout, stderr } = await run(process.execPath, [

@@ -5,7 +5,6 @@
  */
 
 import { setFlagsFromString } from 'node:v8';
-import { smallClusterSize } from '../raft/settings.ts';
 
 /**
  * Makes V8 optimize earlier and inline less. V8 also collects type feedback from a function's first call, so that a
@@ -19,9 +18,11 @@ export function enableEarlyOptimization(): void {
 }
 
 /**
- * All nodes of a Maelstrom test share one host, and each compiles the same code. In a large cluster, that takes more CPU
- * time than it saves.
+ * All nodes of a Maelstrom test share one host, and each compiles the same code. In a larger cluster, that takes more
+ * CPU time than it saves.
  */
+const maxEarlyClusterSize = 7;
+
 export function optimizeEarlyIfSmall(clusterSize: number): void {
-  if (clusterSize <= smallClusterSize) enableEarlyOptimization();
+  if (clusterSize <= maxEarlyClusterSize) enableEarlyOptimization();
 }

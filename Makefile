@@ -1,5 +1,5 @@
 # `make run` and `make test` need Node.js 20.19+ or 22.3+, git and make. npm brings the compiler and the linter.
-# `make integration` and `make deep` also need Go, and the programs that `make tools` installs. `make bench` needs Go.
+# `make integration` and `make deep` also need Go, and the programs that `make tools` installs. `make bench` needs Go, and Maelstrom for one section.
 # `make laptop`, `make newest` and `make deep` need micromamba, which installs programs into .tools.
 
 # npm keeps its downloads and logs in the clone.
@@ -161,7 +161,7 @@ course-comparison: build ## count the course's seeded mistakes that a one-minute
 course-mutants: build ## list the mutants of the course's solutions that the grader misses; ARGS='--solution raft.ts --lines 114..144'
 	node dist/test/lab/teach/course/mutants/run.js $(ARGS)
 
-bench: build ## run all benchmarks, in about 80 minutes, and update docs/benchmarks.md; ARGS='nodes failover' runs only these
+bench: build ## run all benchmarks, in about 100 minutes, and update docs/benchmarks.md; ARGS='nodes failover' runs only these
 	node dist/test/benchmarks/run.js $(ARGS)
 
 profile: build ## take a CPU profile of a loaded cluster; ARGS='dist/test/benchmarks/core-child.js core 64' for a script

@@ -10,6 +10,8 @@ export interface Benchmark {
   readonly name: string;
   /** The heading of its section in docs/benchmarks.md. */
   readonly title: string;
+  /** Describes a required program that is not installed, or returns null. A full run skips such a benchmark. */
+  missingDependency?(): string | null;
   /**
    * Runs the benchmark together with its bound, baseline or peer, and returns the section's text. Progress and details
    * go to `print`.

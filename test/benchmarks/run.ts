@@ -9,6 +9,7 @@ import { cpus, release, totalmem, type } from 'node:os';
 import { availability } from './availability.ts';
 import type { Benchmark } from './benchmark.ts';
 import { checker } from './checker.ts';
+import { closedLoop } from './closed-loop.ts';
 import { core } from './core.ts';
 import { engine } from './engine.ts';
 import { failover } from './failover.ts';
@@ -16,6 +17,7 @@ import { growth } from './growth.ts';
 import { http } from './http.ts';
 import { latency } from './latency.ts';
 import { loop } from './loop.ts';
+import { maelstrom } from './maelstrom.ts';
 import { networks } from './networks.ts';
 import { nodes } from './nodes.ts';
 import { overload } from './overload.ts';
@@ -32,6 +34,8 @@ import { workloads } from './workloads.ts';
 
 /** The benchmarks that have a section on the page, in its order. */
 const published: readonly Benchmark[] = [
+  maelstrom,
+  closedLoop,
   nodes,
   failover,
   availability,
@@ -85,9 +89,15 @@ const print = (line: string): void => void process.stderr.write(`${line}\n`);
 const run = describeRun();
 const isFullRun = requestedNames.length === 0;
 const sections: string[] = [];
-for (const { name, title, measure } of benchmarks) {
+for (const { name, title, missingDependency, measure } of benchmarks) {
   if (!isFullRun && !requestedNames.includes(name)) continue;
   print(`--- ${name}`);
+  const missing = missingDependency?.() ?? null;
+  if (missing !== null) {
+    print(`skipped: ${missing}`);
+    if (!isFullRun) process.exitCode = 254;
+    continue;
+  }
   const startMs = performance.now();
   const text = (await measure(print)).trim();
   print(`--- ${name} took ${Math.round((performance.now() - startMs) / 1000)} s`);

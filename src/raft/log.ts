@@ -134,7 +134,8 @@ export function bytesBetween(log: Log<unknown>, from: LogIndex, to: LogIndex): n
 
 /**
  * Returns the index up to which to compact the log after a snapshot at `index`. It keeps as many of the entries at or
- * before `index` as `maxEntries` and `maxBytes` allow.
+ * before `index` as `maxEntries` and `maxBytes` allow. It never keeps the first entry, so a new node starts from the
+ * snapshot, and does not depend on the initial state of its own state machine.
  */
 export function trailingBaseIndex(
   log: Log<unknown>,
@@ -142,7 +143,7 @@ export function trailingBaseIndex(
   maxEntries: number,
   maxBytes: number,
 ): LogIndex {
-  const first = Math.max(log.baseIndex, index - maxEntries);
+  const first = Math.max(log.baseIndex, index - maxEntries, 1);
   let bytes = 0;
   for (let at = index; at > first; at = asLogIndex(at - 1)) {
     bytes += log.entries[at - log.baseIndex - 1]?.bytes ?? 0;

@@ -232,7 +232,7 @@ test('after snapshotPreferred, the leader sends a snapshot instead of entries, u
     cluster.run(1);
   }
   const { snapshotIndex, firstIndex } = leader.raft.status();
-  assert.equal(firstIndex, 1);
+  assert.equal(firstIndex, 2, 'a snapshot compacts at least the first entry');
   for (const peer of ['n2', 'n3']) leader.step({ kind: 'snapshotPreferred', peer: asNodeId(peer) });
   cluster.heal();
   cluster.run(2 * max);

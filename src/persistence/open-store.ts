@@ -1,7 +1,7 @@
 /** Opens a store: creates or reads it, and performs crash recovery. Fails if the store is corrupt. */
 
 import type { LogIndex, Term } from '../raft/index.ts';
-import { closeOnFailure } from './close-on-failure.ts';
+import { closeOnFailure, writeAndClose } from './close-on-failure.ts';
 import type { Disk, DiskFile } from './disk.ts';
 import type { FileDamage, ScrubStep } from './file-damage.ts';
 import {
@@ -20,7 +20,13 @@ import type { StoredLog } from './log-store.ts';
 import { headerBytes, RecordBatch } from './record.ts';
 import { StoreRefusal } from './refusal.ts';
 import { scrubStore } from './scrubbing.ts';
-import { fillIfPossible, fillWithZeros, preallocateSegment, segmentName } from './segment-file.ts';
+import {
+  fillIfPossible,
+  fillWithZeros,
+  preallocateSegment,
+  segmentName,
+  segmentNumbers,
+} from './segment-file.ts';
 import { SegmentSizes } from './segment-sizes.ts';
 import { SegmentedLog, segmentBytesOf } from './segmented-log.ts';
 import { isSnapshotFile } from './snapshot-file.ts';
@@ -97,6 +103,7 @@ async function open<Command>(options: ResolvedOptions<Command>): Promise<OpenedS
   if (contentsOf(names) !== 'store') await create(options, names);
   const identity = await readIdentity(disk);
   checkOwner(identity, options);
+  if (names.includes(discardMarker)) await discardLog(options, identity);
   const readResult = await readStore(disk, identity, format);
   if (readResult.kind === 'damaged') throw refusalOf(readResult.damage, disk);
   const { log: logResult, replay, current } = readResult;
@@ -218,7 +225,6 @@ async function create<Command>(
   names: readonly string[],
 ): Promise<void> {
   const { disk, node, cluster, createId } = options;
-  const segmentBytes = segmentBytesOf(options);
   if (contentsOf(names) === 'withoutIdentity') throw refusalOf(missingIdentity, disk);
   // Remove any files left by an earlier, interrupted attempt to create the store.
   for (const name of [segmentName(1), identityTempFile]) {
@@ -226,7 +232,40 @@ async function create<Command>(
   }
   const identity: Identity = { format: formatVersion, store: createId(), node, cluster };
   await writeTempIdentity(disk, identity);
-  const { file, fileBytes } = await preallocateSegment(disk, 1, segmentBytes);
+  await createFirstSegment(options, identity);
+  await publishIdentity(disk);
+}
+
+/** An empty file that makes the next open discard the log. It is removed last, so an interrupted attempt is repeated. */
+const discardMarker = 'discard-log';
+
+/**
+ * Makes a closed store empty when it is next opened. The store keeps its ID. This is safe only if its node has never
+ * voted or acknowledged an entry.
+ */
+export async function markLogForDiscard(disk: Disk): Promise<void> {
+  await writeAndClose(disk, discardMarker, new Uint8Array(0));
+  await disk.syncNames();
+}
+
+/** Replaces all segments with an empty one. Opening the store then removes the snapshot, which nothing refers to. */
+async function discardLog<Command>(
+  options: ResolvedOptions<Command>,
+  identity: Identity,
+): Promise<void> {
+  const { disk } = options;
+  for (const number of segmentNumbers(await disk.list())) await disk.remove(segmentName(number));
+  await createFirstSegment(options, identity);
+  await disk.syncNames();
+  await disk.remove(discardMarker);
+  await disk.syncNames();
+}
+
+async function createFirstSegment<Command>(
+  options: ResolvedOptions<Command>,
+  identity: Identity,
+): Promise<void> {
+  const { file, fileBytes } = await preallocateSegment(options.disk, 1, segmentBytesOf(options));
   const batch = new RecordBatch(seedOf(identity));
   batch.begin({ number: 0, checksum: 0 }, 0);
   const hardState = { currentTerm: 0 as Term, votedFor: null };
@@ -245,5 +284,4 @@ async function create<Command>(
   } finally {
     await file.close();
   }
-  await publishIdentity(disk);
 }

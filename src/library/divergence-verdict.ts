@@ -4,19 +4,20 @@ import type { StateHash } from './internal-commands.ts';
 import { type Comparison, majorityState } from './machine-registry.ts';
 
 /**
- * Whether a node has diverged: its state values or command results differ from those of a majority that runs the same
- * state machine version.
+ * Whether a node has diverged from a majority that runs the same state machine version. Different command results
+ * prove that. Different state values prove it only if `machineVersion` is set.
  */
 export function differsFromMajority(comparison: Comparison, node: StateHash): boolean {
   return (['state', 'results'] as const).some((field) => {
     const majority = majorityState(comparison, field);
     const [theirs, own] = [majority?.[field], node[field]];
     if (!theirs || !own || majority?.version !== node.version) return false;
-    // A correct `restore` may change derived values, such as a checksum or the indices of a string table.
-    if (field === 'state' && (node.isRestored || majority.isRestored)) return false;
     const [[theirNames, theirValues], [ownNames, ownValues]] = [theirs, own];
-    // If `machineVersion` is not set, different property names do not prove divergence: one node may run newer code.
-    return ownValues !== theirValues && (node.version > 0 || ownNames === theirNames);
+    if (ownValues === theirValues) return false;
+    // Without `machineVersion`, one node may run newer code, whose results have other properties.
+    if (node.version === 0) return field === 'results' && ownNames === theirNames;
+    // A correct `restore` may change derived values, such as a checksum or the indices of a string table.
+    return field === 'results' || !(node.isRestored || majority.isRestored);
   });
 }
 

@@ -18,7 +18,7 @@ export interface Divergence {
   readonly nodes: readonly string[];
   /**
    * Whether `nodes` have definitely diverged, because their decoded values differ from the majority's. If false, the
-   * snapshots may differ only in ordering or encoding.
+   * snapshots may differ only in ordering or encoding, or, without `machineVersion`, in values such as timestamps.
    */
   readonly isConclusive?: boolean;
   /** The hash of the majority's state, or null when there is no majority. */

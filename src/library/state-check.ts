@@ -1,10 +1,10 @@
 /**
  * Evaluates the state comparisons in the log, and decides whether this node's state has diverged.
  *
- * Different snapshot bytes only cause a warning. A node has diverged when its decoded *values* differ from those of a
- * majority: see fingerprint.ts and divergence-verdict.ts. A diverged node serves no requests. If `machineVersion` is
- * set, the node also stops. Otherwise it keeps voting, because it may just be the first node to be updated in a rolling
- * deployment.
+ * A node has diverged when its decoded command results differ from those of a majority, or, if `machineVersion` is set,
+ * the values in its state: see fingerprint.ts and divergence-verdict.ts. Any other difference only causes a warning. A
+ * diverged node serves no requests. If `machineVersion` is set, the node also stops. Otherwise it keeps voting, because
+ * it may just be the first node to be updated in a rolling deployment.
  */
 
 import type { Entry } from '../raft/index.ts';
@@ -17,11 +17,19 @@ import type { Comparison } from './machine-registry.ts';
 import { StateHasher, type StateHasherOptions } from './state-hasher.ts';
 import type { Text } from './text.ts';
 
-const remedy =
-  "This node's state is wrong, so it serves no requests. Its machine was changed without a new " +
-  'machineVersion, is not deterministic, or loses state in snapshots. Restart it with the program ' +
-  'that the others run, or that wrote the log. If that does not help, its snapshot is wrong: ' +
-  'replace the node with one with an empty directory and another name';
+const causes =
+  'Its machine was changed without a new machineVersion, is not deterministic, or loses state in snapshots';
+
+const outvotedRemedy =
+  `This node's state is wrong, so it serves no requests. ${causes}. Restart it with the program that the others ` +
+  'run. If that does not help, replace the node, but only while a majority of the others is ready, and keep its ' +
+  'directory until the new node is ready';
+
+/** Every node that replays the same log with the same program fails alike, so no other node has a better copy. */
+const replayRemedy =
+  `This node's state is wrong: replaying its log does not give the state that the log records. ${causes}. Its ` +
+  'stored data is intact: keep the directory, and restart with the program that wrote the log, or give the new ' +
+  'program a higher machineVersion. To accept the replayed state instead, set compareStates: false';
 
 export interface StateCheckOptions extends StateHasherOptions {
   readonly id: string;
@@ -146,19 +154,26 @@ export class StateCheck {
     if (comparison.index > this.#stored.lastIndex) return localHash;
     const before = comparison.states.get(id) ?? null;
     if (localHash === null) return before;
-    const wasWrong = before?.version === version && differsFromMajority(comparison, before);
-    if (wasWrong && !isCleared(comparison, localHash)) return before;
-    // Without `machineVersion`, the application's code may have changed since the log was written. Ignore fingerprints
+    if (this.#wasWrong(comparison) && !isCleared(comparison, localHash)) return before;
+    // Without `machineVersion`, the application's code may have changed since the log was written. Ignore results
     // that differ from the majority's, because otherwise every node that replays the log would appear to have diverged.
     return version === 0 && differsFromMajority(comparison, localHash)
-      ? { ...localHash, state: null, results: null }
+      ? { ...localHash, results: null }
       : localHash;
+  }
+
+  /** Whether the state hash that this node has reported in the log shows a divergence. */
+  #wasWrong(comparison: Comparison): boolean {
+    const { id, version } = this.#options;
+    const reported = comparison.states.get(id);
+    return reported?.version === version && differsFromMajority(comparison, reported);
   }
 
   #decide(comparison: Comparison, localHash: StateHash, divergence: Divergence | null): void {
     const { compareStates, warnings } = this.#options;
     if (compareStates && divergence !== null && differsFromMajority(comparison, localHash)) {
-      this.wrongState = `${divergence.message}. ${remedy}`;
+      const isReplay = comparison.index <= this.#stored.lastIndex && !this.#wasWrong(comparison);
+      this.wrongState = `${divergence.message}. ${isReplay ? replayRemedy : outvotedRemedy}`;
       warnings.raise('RAFTWRIGHT_STATE_WRONG', this.wrongState);
     } else if (isCleared(comparison, localHash)) {
       this.wrongState = null;

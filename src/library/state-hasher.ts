@@ -139,8 +139,7 @@ export class StateHasher {
       hash: hash.digest('hex').slice(0, hashLength),
       state: isDecoded ? fingerprintOfSnapshot(snapshot) : null,
       results: this.#fingerprintOfResults(),
-      // A restore cannot change the representation of a state that is just a number.
-      isRestored: this.isRestored && typeof snapshot !== 'number',
+      isRestored: this.isRestored,
     };
   }
 

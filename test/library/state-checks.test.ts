@@ -177,6 +177,47 @@ test('a diverged node without machineVersion refuses requests and leadership, bu
   assert.equal(await cluster.query('c'), 6, 'the correct state machine repairs the node');
 });
 
+test('without machineVersion, a timestamp in the state only causes a warning', async () => {
+  const stamped = (now: number) => () => {
+    const sum = new Sum();
+    return {
+      apply: (amount: number) => sum.apply(amount),
+      query: () => sum.total,
+      snapshot: () => ({ total: sum.total, updatedAt: sum.total === 0 ? 0 : now }),
+      restore: ({ total }: { total: number }) => sum.restore(total),
+    };
+  };
+  const cluster = new DurableCluster({ machine: stamped(1) });
+  await cluster.start('ab');
+  for (const total of [1, 2]) {
+    await cluster.start('c', { machine: stamped(3) });
+    await cluster.command('a');
+    await cluster.clock.advance(12_000);
+    assert.equal(await cluster.query('c'), total);
+  }
+  assert.deepEqual(new Set(cluster.warningsOf('c')), new Set(['RAFTWRIGHT_STATES_DIFFER']));
+});
+
+test('only a node that its peers have outvoted advises its replacement, and says when that is safe', async () => {
+  const cluster = new DurableCluster({ machine: () => new Sum(), machineVersion: 1 });
+  const restartWrongly = async (id: string): Promise<string> => {
+    await cluster.start(id, { machine: () => new Doubling() });
+    return `${await advanceUntilSettled(cluster.clock, cluster.node(id).stopped)}`;
+  };
+  await cluster.start('abc');
+  await cluster.command('a');
+  for (const _ of ['live', 'after a restart']) {
+    assert.match(
+      await restartWrongly('c'),
+      /replace the node, but only while a majority .* is ready/,
+    );
+  }
+  await cluster.start('c');
+  const replayed = await restartWrongly('b');
+  assert.match(replayed, /data is intact: keep the directory/);
+  assert.doesNotMatch(replayed, /replace/);
+});
+
 test('with binary snapshots, a diverged node is detected by comparing command results', async () => {
   const binary = (sum: Sum) => ({
     apply: (amount: number) => sum.apply(amount),
@@ -236,7 +277,7 @@ test('a node verifies its state against the initial state and fingerprints in a 
 });
 
 test('divergence in a state larger than 512 KiB is detected even if no further commands are sent', async () => {
-  const cluster = new DurableCluster({ machine });
+  const cluster = new DurableCluster({ machine, machineVersion: 1 });
   const instances: Bookings[] = [];
   await cluster.start('ab');
   await cluster.start('c', { machine: () => instances[instances.push(machine()) - 1] as Bookings });

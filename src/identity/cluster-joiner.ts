@@ -23,6 +23,8 @@ export interface ClusterJoinerOptions {
   readonly node: string;
   readonly directory: string;
   readonly contents: Contents;
+  /** Whether the log holds only a restored backup. */
+  readonly hasBackup: boolean;
   /** The initial members of the cluster. */
   readonly initialNodes: readonly string[];
   readonly createId: () => string;
@@ -53,6 +55,8 @@ export class ClusterJoiner {
   proposal: string | null = null;
   /** Whether the dialed peers belong to a cluster, and no connected peer belongs to a different one. */
   isClusterUnambiguous = false;
+  /** The state with which this node can join a cluster once it has discarded its backup; null if it need not. */
+  stateWithoutBackup: GuardState | null = null;
 
   constructor(options: ClusterJoinerOptions) {
     this.#options = options;
@@ -99,7 +103,7 @@ export class ClusterJoiner {
     const initialMembers = this.#initialMembers(view.core);
     if (this.hasFoundCluster || !initialMembers.nodes.includes(node)) {
       this.proposal = null;
-      return admitting === undefined ? state : { ...state, cluster: admitting, pledge: null };
+      return admitting === undefined ? state : this.#join(state, admitting);
     }
     const others = bootstrapPeers(initialMembers, view.dialed);
     const pledge = nextPledge(node, state.pledge, initialMembers, others);
@@ -112,6 +116,17 @@ export class ClusterJoiner {
     const isUnanimous = length > 1 && cluster?.bindings.length === length;
     const mayBootstrap = view.hasTriedAll && (view.hasWaited || isUnanimous);
     return { ...state, pledge, cluster: mayBootstrap ? cluster : null };
+  }
+
+  /**
+   * A backup is the start of the log only in a cluster that this node has helped to bootstrap. Any other cluster may
+   * have begun with a different state, so the node must get its whole log from the leader.
+   */
+  #join(state: GuardState, cluster: ClusterRecord): GuardState {
+    const joined = { ...state, cluster, pledge: null };
+    if (!this.#options.hasBackup || state.pledge?.proposal === cluster.id) return joined;
+    this.stateWithoutBackup = joined;
+    return state;
   }
 
   #initialMembers(core: RaftView | null): InitialMembers {

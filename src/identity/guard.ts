@@ -40,8 +40,12 @@ export interface GuardOptions {
   readonly clock: Clock;
   /** Returns a new random id at each call. */
   readonly createId: () => string;
-  /** Whether a node that was restored from a backup starts a new cluster, even if the original cluster still runs. */
-  readonly isRestoreNew: boolean;
+  /**
+   * Called when a node with a restored backup is admitted to a cluster that it has not bootstrapped. The callee must
+   * close the guard, discard the log, and then save this state. Omit it if a restored node can only ever reach
+   * nodes with the same backup. Such a node is rejected instead of replacing a member.
+   */
+  readonly discardBackup?: (state: GuardState) => void;
   /** The role in which the node rejoins after data loss. If null, it waits for an operator. */
   readonly rejoinsAs: RejoinRole | null;
   /** Whether the OS chose this node's port, so that the node's former peers, if any, do not know its address. */
@@ -118,7 +122,8 @@ export class Guard implements Gate {
    * @throws StoreRefusal when cluster.json is corrupt
    */
   async load(log: StoredLog<unknown>): Promise<void> {
-    const { disk, onSaveFailed } = this.#options;
+    const { disk, onSaveFailed, discardBackup } = this.#options;
+    const mayDiscardBackup = discardBackup !== undefined;
     const { store: directory } = await readIdentity(disk);
     const state = await readState(disk);
     const saver = new StateSaver(disk, state, (failure) => {
@@ -128,7 +133,7 @@ export class Guard implements Gate {
     });
     this.#components = {
       saver,
-      tracker: new IdentityTracker({ ...this.#options, directory, state, log }),
+      tracker: new IdentityTracker({ ...this.#options, directory, state, log, mayDiscardBackup }),
     };
   }
 
@@ -344,6 +349,9 @@ export class Guard implements Gate {
     this.#updateCheckpoints(isTick);
     for (const [peer, handshake] of handshakes) if (handshake) this.#advanceRejoin(peer, handshake);
     this.#report();
+    const { stateWithoutBackup } = tracker;
+    if (stateWithoutBackup !== null && this.#replica !== null)
+      this.#options.discardBackup?.(stateWithoutBackup);
   }
 
   #updateCheckpoints(isTick: boolean): void {

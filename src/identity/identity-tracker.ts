@@ -64,7 +64,7 @@ export interface IdentityTrackerOptions {
   /** The log as loaded at startup. */
   readonly log: StoredLog<unknown>;
   readonly createId: () => string;
-  readonly isRestoreNew: boolean;
+  readonly mayDiscardBackup: boolean;
   readonly rejoinsAs: RejoinRole | null;
 }
 
@@ -105,10 +105,25 @@ export class IdentityTracker {
     this.#rejoinsAs = options.rejoinsAs;
     const index = Math.max(log.entries.at(-1)?.index ?? 0, log.snapshot?.index ?? 0);
     this.#stored = { term: log.hardState.currentTerm, index };
-    const contents = contentsOf(log, index, options.isRestoreNew);
-    this.#joiner = new ClusterJoiner({ node, directory, initialNodes, createId, contents });
+    const found = contentsOf(log, index);
+    // A node that can discard its backup may be a member that has lost its data, like a node with an empty directory.
+    const hasBackup = found === 'restored' && options.mayDiscardBackup;
+    const contents = hasBackup ? 'empty' : found;
+    this.#joiner = new ClusterJoiner({
+      node,
+      directory,
+      initialNodes,
+      createId,
+      contents,
+      hasBackup,
+    });
     this.state = options.state;
     this.#setCluster(options.state.cluster);
+  }
+
+  /** See `ClusterJoiner`. */
+  get stateWithoutBackup(): GuardState | null {
+    return this.#joiner.stateWithoutBackup;
   }
 
   get #self(): NodeIdentity {
@@ -308,14 +323,9 @@ export class IdentityTracker {
   }
 }
 
-/** Classifies a stored log. A freshly restored backup has exactly one entry, and no later term or vote. */
-function contentsOf(
-  { hardState, snapshot }: StoredLog<unknown>,
-  lastIndex: number,
-  isRestoreNew: boolean,
-): Contents {
+/** Classifies a stored log. A freshly restored backup is a snapshot of exactly one entry, without a vote. */
+function contentsOf({ hardState, snapshot }: StoredLog<unknown>, lastIndex: number): Contents {
   if (hardState.currentTerm === 0) return 'empty';
-  const isBackup = lastIndex === 1 && hardState.currentTerm === snapshot?.term;
-  if (!isBackup || hardState.votedFor !== null) return 'unidentified';
-  return isRestoreNew ? 'restored' : 'empty';
+  const isBackup = snapshot !== null && lastIndex === 1 && hardState.votedFor === null;
+  return isBackup ? 'restored' : 'unidentified';
 }

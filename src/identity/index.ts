@@ -6,4 +6,4 @@ export type { Standing } from './identity-tracker.ts';
 export { bindingOf, type ClusterRecord } from './record.ts';
 export type { RepairApproval } from './repair-approval.ts';
 export { RepairRequest, readSurvivingIdentity, type SurvivingIdentity } from './repair-request.ts';
-export { examineState, readState, stateFile, writeState } from './state-file.ts';
+export { examineState, type GuardState, readState, stateFile, writeState } from './state-file.ts';

@@ -65,7 +65,7 @@ export function fingerprintOf(root: unknown): Fingerprint | null {
 }
 
 /** Whether a value is a plain object, including one from another realm, such as a `vm` context. */
-export function isPlainObject(value: unknown): value is { readonly [key: string]: unknown } {
+function isPlainObject(value: unknown): value is { readonly [key: string]: unknown } {
   if (typeof value !== 'object' || value === null) return false;
   const prototype: object | null = Object.getPrototypeOf(value);
   return prototype === null || isObjectPrototype(prototype);

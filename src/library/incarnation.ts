@@ -4,10 +4,10 @@
  */
 
 import { Shutdown } from '../common/shutdown.ts';
-import type { Guard, RepairApproval } from '../identity/index.ts';
+import type { Guard, GuardState, RepairApproval } from '../identity/index.ts';
 import { FileStore } from '../persistence/index.ts';
 import type { RaftView } from '../raft/index.ts';
-import { type Clock, joinObservers, type Observer } from '../replica/index.ts';
+import { type Clock, joinObservers, type Observer, type PeerMessage } from '../replica/index.ts';
 import { FileMonitor } from '../startup/file-monitor.ts';
 import { startReplica } from '../startup/start-replica.ts';
 import type { Connection } from '../transport/index.ts';
@@ -33,7 +33,7 @@ import { createGuard } from './node-guard.ts';
 import { type CommonOptions, clusterOnNetwork, hasLeaseReads } from './node-options.ts';
 import { RegistryMachine } from './registry-machine.ts';
 import { reportSnapshotFailure } from './snapshot-failures.ts';
-import { type StartingState, withStartingState } from './starting-state.ts';
+import { isCampaignWithBackup, type StartingState, withStartingState } from './starting-state.ts';
 import { StateCheck } from './state-check.ts';
 import { type Text, textBytes } from './text.ts';
 import type { AnyTextMachine, QueryRequest } from './text-machine.ts';
@@ -65,6 +65,8 @@ export interface IncarnationOptions<Query> extends SharedNodeParts<Query> {
   /** Called when the replica cannot continue. The callee must stop it. */
   readonly onHalted: (reason: string, cause?: unknown) => void;
   readonly onApproval: (approval: RepairApproval) => void;
+  /** See `GuardOptions`. */
+  readonly discardBackup: (state: GuardState) => void;
   /** Called each time that the file monitor has polled the health of the node's files. */
   readonly onFilesChecked: () => void;
 }
@@ -129,6 +131,7 @@ export class Incarnation<Query> {
       clock,
       createId: host.createId,
       halt: options.onHalted,
+      discardBackup: options.discardBackup,
       checkFiles: async () => this.monitor?.scrub.checkNow(),
     });
     this.monitor = new FileMonitor({
@@ -217,6 +220,8 @@ export class Incarnation<Query> {
         if (isInternalCommand(text)) return text;
         return check.wrongState === null ? versions.beforeAppend(text) : null;
       },
+      admits: (message: PeerMessage<unknown, unknown>) =>
+        this.#core === null || !isCampaignWithBackup(message, this.#core),
       mayLead: () => check.wrongState === null,
       onSnapshotError: (error: unknown) => {
         if (this.#core === null) throw error;

@@ -1,16 +1,17 @@
 /**
- * Resets a machine that still holds state from an earlier run, for example in a file or a database.
+ * The initial state of a cluster, which acts as a snapshot at index 0.
  *
- * A node without a snapshot replays its log from the beginning, so such a machine would apply every command twice. The
- * nodes of a new cluster therefore record their initial states in the log, before the first command. If a machine's
- * state differs from the one that a majority recorded, it is reset to the recorded state, unless the machine belongs to
- * a newer program with a different initial state.
+ * A log has the same effect only if it is applied to the same state. But a new machine may start in another state:
+ * the program was upgraded, or the machine has loaded the data of an earlier run from a file. The nodes of a new
+ * cluster therefore record their initial states in the log, before the first command, and every node restores the one
+ * that a majority has recorded. Without such a record, a node takes an early snapshot instead: see maintenance.ts.
  */
 
 import { isDeepStrictEqual } from 'node:util';
+import { messageOf } from '../common/message-of.ts';
 import type { StateMachine } from '../machine/machine.ts';
 import { plainError } from './errors.ts';
-import { isPlainObject } from './fingerprint.ts';
+import { fingerprintOfSnapshot } from './fingerprint.ts';
 import type { Format } from './formats.ts';
 import type { CommonOptions } from './node-options.ts';
 import type { Warnings } from './warnings.ts';
@@ -18,11 +19,14 @@ import type { Warnings } from './warnings.ts';
 /** Larger initial states are not recorded, because recording delays the first command. */
 const maxRecordedBytes = 64 * 1024;
 
-type Machine = Pick<StateMachine<never, never, never, unknown>, 'snapshot' | 'restore' | 'files'>;
+const page = 'docs/library/upgrades.md#the-initial-state';
 
 export interface InitialStateOptions {
-  readonly machine: Machine;
-  readonly node: CommonOptions & { readonly machine: () => Machine };
+  readonly machine: Pick<
+    StateMachine<never, never, never, unknown>,
+    'snapshot' | 'restore' | 'files'
+  >;
+  readonly node: CommonOptions;
   readonly format: Format<unknown>;
   /** The encoded snapshot of the machine when it was created. */
   readonly firstSnapshot: Uint8Array;
@@ -39,15 +43,16 @@ export class InitialState {
   /** The initial state to record in the log of a new cluster, in base64; null if none is recorded. */
   readonly record: string | null;
   readonly #options: InitialStateOptions;
+  /** Whether the machine was restored from a record that an earlier program may have written. */
+  #isMigrated = false;
+  #isAbandoned = false;
 
   constructor(options: InitialStateOptions) {
     const { machine, firstSnapshot, node } = options;
     const maxMessageBytes = node.network?.maxMessageBytes ?? Number.POSITIVE_INFINITY;
     const fits = firstSnapshot.length <= Math.min(maxRecordedBytes, maxMessageBytes / 4);
-    // Two kinds of node need no recorded initial state: a node with in-memory storage never replays its log, and a
-    // state machine with `files` is reset by `MachineFiles.open`.
-    const isNeeded = node.storage !== 'memory' && machine.files === undefined;
-    this.record = isNeeded && fits ? Buffer.from(firstSnapshot).toString('base64') : null;
+    // The snapshot of a machine with `files` is only a part of its state.
+    this.record = fits && !machine.files ? Buffer.from(firstSnapshot).toString('base64') : null;
     this.#options = options;
   }
 
@@ -63,95 +68,66 @@ export class InitialState {
   }
 
   /**
-   * Resets a stale machine to the recorded initial state. Call this before the machine has applied a command.
+   * Brings a new machine to the recorded state. Returns false if the machine keeps its own initial state instead.
    *
-   * @throws Error when the machine cannot be reset
+   * @throws Error when `restore` leaves the data of an earlier run behind
    */
-  enforce({ state, version }: InitialRecord): void {
-    const { machine, node, format, warnings } = this.#options;
+  restore({ state, version }: InitialRecord): boolean {
+    const { machine, node, format, firstSnapshot, warnings } = this.#options;
+    if (this.#isAbandoned || machine.files !== undefined) return false;
     const recorded = (): unknown => format.decode(Buffer.from(state, 'base64'));
-    if (machine.files !== undefined || !this.#isStale(recorded, version)) return;
-    machine.restore(recorded());
-    // Verify the restore only if the versions match, because a newer state machine may migrate the recorded state.
+    const own = (): unknown => format.decode(Buffer.from(firstSnapshot));
+    let restored: unknown;
+    try {
+      if (state === this.record || isDeepStrictEqual(recorded(), own())) return true;
+      machine.restore(recorded());
+      restored = format.decode(format.encode(machine.snapshot()));
+    } catch (error) {
+      machine.restore(own());
+      this.#abandon(messageOf(error));
+      return false;
+    }
+    // Only `machineVersion` shows that the program is unchanged. Any other program may migrate the recorded state.
+    this.#isMigrated = version !== node.machineVersion;
+    const valuesOf = (snapshot: unknown) => fingerprintOfSnapshot(snapshot)?.[1];
     if (
-      version === (node.machineVersion ?? 0) &&
-      hasLeftovers(recorded(), this.#stateOf(machine))
+      !this.#isMigrated &&
+      node.compareStates !== false &&
+      valuesOf(restored) !== valuesOf(recorded())
     ) {
       throw plainError(
-        "the machine was not in the cluster's initial state at startup, and restore does not reset it. A new " +
+        "the machine did not start in the cluster's initial state, and restore does not reset it. A new " +
           'machine must be empty, and restore must replace all data: see docs/library/files.md',
       );
     }
-    warnings.raise(
-      'RAFTWRIGHT_MACHINE_RESET',
-      "the machine was not in the cluster's initial state at startup, so that state was restored before " +
-        'the log was replayed. A new machine must discard the data of earlier runs: see ' +
-        'docs/library/files.md',
-    );
-  }
-
-  #isStale(recorded: () => unknown, recordedVersion: number): boolean {
-    const { machine, node } = this.#options;
-    const version = node.machineVersion ?? 0;
-    try {
-      const current = this.#stateOf(machine);
-      if (isDeepStrictEqual(current, recorded())) return false;
-      const isSameProgram =
-        version === recordedVersion && (version > 0 || hasSameLayout(recorded(), current));
-      return isSameProgram || this.#isStateSharedByInstances(recorded(), current);
-    } catch {
-      // This version of the application cannot read the recorded initial state, so do not restore it.
-      return false;
+    if (version === (node.machineVersion ?? 0) || !isDeepStrictEqual(restored, own())) {
+      warnings.raise(
+        'RAFTWRIGHT_MACHINE_RESET',
+        "the machine did not start in the cluster's initial state, so that state was restored. Changed initial " +
+          `values have no effect, and a machine must not load the data of an earlier run: see ${page}`,
+      );
     }
+    return true;
   }
 
   /**
-   * Detects state that is stored outside the state machine object, such as in a file: restores one instance, and checks
-   * whether that changes the initial state of the next instance.
+   * Called when replaying the log has failed. Returns whether to replay it once more, from the machine's own initial
+   * state. Earlier releases replayed from there, so the log and the program may depend on that state.
    */
-  #isStateSharedByInstances(recorded: unknown, current: unknown): boolean {
-    const create = this.#options.node.machine;
-    let next: Machine;
-    try {
-      create().restore(recorded);
-    } finally {
-      // Create the next instance even if the restore failed, because a correct state machine clears its file when it is
-      // created.
-      next = create();
-    }
-    return !isDeepStrictEqual(this.#stateOf(next), current);
+  retriesWithoutRecord(reason: string): boolean {
+    if (!this.#isMigrated || this.#isAbandoned) return false;
+    this.#abandon(reason);
+    return true;
   }
 
-  #stateOf(machine: Machine): unknown {
-    const { format } = this.#options;
-    return format.decode(format.encode(machine.snapshot()));
+  #abandon(reason: string): void {
+    const { warnings } = this.#options;
+    this.#isAbandoned = true;
+    warnings.clear('RAFTWRIGHT_MACHINE_RESET');
+    warnings.raise(
+      'RAFTWRIGHT_INITIAL_STATE_IGNORED',
+      "this machine cannot replay the log from the cluster's initial state, so it starts from its own. If the two " +
+        `have different values, earlier commands now have a different effect: see ${page}. The cause: ${reason}`,
+    );
   }
-}
-
-/** Whether `current` has the fields and types of `initial`. A field that was empty or null may now hold data. */
-function hasSameLayout(initial: unknown, current: unknown): boolean {
-  if (initial === null) return true;
-  if (Array.isArray(initial) && Array.isArray(current)) {
-    if (initial.length === 0) return true;
-  } else if (!isPlainObject(initial) || !isPlainObject(current)) {
-    // Strings, byte arrays and class instances have an unknown internal layout, so they must be equal. For numbers,
-    // booleans and an initially empty string, only the type must match.
-    const isKnown = initial === '' || ['number', 'boolean', 'bigint'].includes(typeof initial);
-    return isKnown ? typeof initial === typeof current : isDeepStrictEqual(initial, current);
-  }
-  const fields = Object.entries(initial);
-  if (fields.length > 0 && fields.length !== Object.keys(current).length) return false;
-  return fields.every(([key, value]) => hasSameLayout(value, Reflect.get(current, key)));
-}
-
-/**
- * Whether an array or object still has old items after a restore. Scalars are not compared, because they may
- * legitimately be local to the node, like a timestamp.
- */
-function hasLeftovers(restored: unknown, actual: unknown): boolean {
-  if (Array.isArray(restored) && Array.isArray(actual)) return actual.length > restored.length;
-  if (!isPlainObject(restored) || !isPlainObject(actual)) return false;
-  const keys = Object.keys(restored);
-  if (keys.length === 0) return Object.keys(actual).length > 0;
-  return keys.some((key) => hasLeftovers(restored[key], actual[key]));
 }

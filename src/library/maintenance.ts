@@ -24,7 +24,7 @@ const graceTimeouts = 2;
 
 type AnyReplica<Query> = Pick<
   Replica<Text, QueryRequest<Query>, Text>,
-  'status' | 'submit' | 'hasCaughtUp' | 'patienceMs' | 'transferLeadership'
+  'status' | 'submit' | 'hasCaughtUp' | 'patienceMs' | 'transferLeadership' | 'snapshotSoon'
 >;
 
 export interface MaintenanceOptions<Query> {
@@ -107,7 +107,7 @@ export class Maintenance<Query> {
   }
 
   #poll(replica: AnyReplica<Query>): void {
-    this.#graceEndMs ??= this.#options.clock.now() + graceTimeouts * replica.patienceMs();
+    if (this.#graceEndMs === null) this.#onCaughtUp(replica);
     const { leader, membership, appliedIndex } = replica.status();
     // A diverged leader must step down, because its state machine computes the command results for all clients.
     if (leader === this.#options.id && this.#options.check.wrongState !== null) {
@@ -121,6 +121,17 @@ export class Maintenance<Query> {
     void replica.submit(operation, Number.POSITIVE_INFINITY).then((outcome) => {
       this.#lastSubmittedIndex = outcome.kind === 'done' ? outcome.index : 0;
     });
+  }
+
+  #onCaughtUp(replica: AnyReplica<Query>): void {
+    const { machine, check, clock } = this.#options;
+    this.#graceEndMs = clock.now() + graceTimeouts * replica.patienceMs();
+    // A snapshot keeps a later program from replaying the log from another initial state. It would also make a wrong
+    // replay permanent, so the state must not contradict the hashes in the log.
+    const logged = [...(machine.registry.comparison?.states.values() ?? [])];
+    const isPlausible =
+      logged.length === 0 || logged.some(({ hash }) => hash === check.localHash?.hash);
+    if (machine.dependsOnProgram && isPlausible) replica.snapshotSoon();
   }
 
   /** Returns the leadership transfer target: the most up-to-date voter that is not known to have diverged. */

@@ -2,10 +2,16 @@
 
 import { join, resolve } from 'node:path';
 import { messageOf } from '../common/message-of.ts';
-import { examineState, type RepairApproval } from '../identity/index.ts';
+import {
+  examineState,
+  type GuardState,
+  type RepairApproval,
+  writeState,
+} from '../identity/index.ts';
 import type { HealableFiles, MachineFiles } from '../machine/machine.ts';
 import { identityFile } from '../persistence/identity.ts';
 import type { Disk } from '../persistence/index.ts';
+import { markLogForDiscard } from '../persistence/open-store.ts';
 import { segmentName, segmentNumbers } from '../persistence/segment-file.ts';
 import { isSnapshotFile } from '../persistence/snapshot-file.ts';
 import { DamagedFiles, damagedFolder } from '../startup/damaged-files.ts';
@@ -45,8 +51,24 @@ export class NodeDirectory {
     // Ignore errors here, because startup reports them.
     const healings = await this.#folders.namesIn(folder).catch(() => []);
     if (healings.length === 0) return null;
+    return (await this.guardState())?.isRejoining ? folder : null;
+  }
+
+  /** The contents of cluster.json; null if it cannot be read, which startup reports. */
+  async guardState(): Promise<GuardState | null> {
     const state = await examineState(this.disk).catch(() => null);
-    return state !== null && 'isRejoining' in state && state.isRejoining ? folder : null;
+    return state === null || 'problem' in state ? null : state;
+  }
+
+  /** Discards a log that holds only a restored backup, and then records that the node belongs to a cluster. */
+  async discardBackup(state: GuardState): Promise<void> {
+    await this.disk.acquire();
+    try {
+      await markLogForDiscard(this.disk);
+      await writeState(this.disk, state);
+    } finally {
+      await this.disk.release();
+    }
   }
 
   /**

@@ -6,14 +6,16 @@ import { quorumLossAdvice } from './errors.ts';
 import type { CommonOptions } from './node-options.ts';
 
 export interface NodeGuardOptions
-  extends Required<Pick<GuardOptions, 'disk' | 'clock' | 'createId' | 'checkFiles'>> {
+  extends Required<
+    Pick<GuardOptions, 'disk' | 'clock' | 'createId' | 'checkFiles' | 'discardBackup'>
+  > {
   /** Stops the node. */
   readonly halt: (reason: string) => void;
 }
 
 export function createGuard(
   { id, nodes, observer, rejoinAs }: CommonOptions,
-  { disk, clock, createId, checkFiles, halt }: NodeGuardOptions,
+  { disk, clock, createId, checkFiles, discardBackup, halt }: NodeGuardOptions,
 ): Guard {
   const guard: Guard = new Guard({
     node: id,
@@ -22,9 +24,7 @@ export function createGuard(
     checkFiles,
     clock,
     createId,
-    // A restored backup does not imply a new cluster. The application may leave the option `backup` set, in which case
-    // a wiped member of a running cluster restores the backup again.
-    isRestoreNew: false,
+    discardBackup,
     rejoinsAs: rejoinAs ?? null,
     onChange(admissionStatus) {
       observer?.onStanding?.(admissionStatus);

@@ -48,7 +48,7 @@ export interface NodeOptions<Command, Query, Result, Snapshot> {
   /**
    * The path of a file that `RaftNode.backup` has written. The initial members of a *new* cluster begin
    * with its state. Give each of them the same file. Ignored when the node already has data,
-   * or heals itself. Default: the machine's initial state.
+   * or the cluster already exists. Default: the machine's initial state.
    *
    * After the loss of a quorum, it may be the directory of a stopped node instead, which is only
    * read. The new cluster then needs a new name in `cluster`: see docs/library/recovery.md.

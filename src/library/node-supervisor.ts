@@ -6,6 +6,7 @@
 import { messageOf } from '../common/message-of.ts';
 import { isError } from '../common/realm.ts';
 import { Shutdown } from '../common/shutdown.ts';
+import type { GuardState } from '../identity/index.ts';
 import { nodeHealth } from '../observe/instruments/health.ts';
 import { damageOf } from '../persistence/file-damage.ts';
 import { asNodeId, membershipOf, Raft, type RoleChange } from '../raft/index.ts';
@@ -184,12 +185,17 @@ export class NodeSupervisor<Query> {
     const { node, directory, seed, resetMachine } = this.#options;
     const count = this.#incarnations++;
     if (count > 0) resetMachine();
+    // A backup only bootstraps a cluster. A member whose log is empty gets its state from the leader.
+    const isMember = Boolean((await directory?.guardState())?.cluster);
+    let stateWithoutBackup: GuardState | undefined;
     const incarnation: Incarnation<Query> = new Incarnation({
       ...this.#options,
       seed: seed + count,
-      // Ignore the backup while recovering from corruption: the cluster has newer data, and the backup file may have
-      // been replaced.
-      backup: this.recovery.hasState ? (node.backup ?? null) : null,
+      backup: isMember ? null : (node.backup ?? null),
+      discardBackup: (state) => {
+        stateWithoutBackup = state;
+        this.#retire({ kind: 'start' });
+      },
       observer: this.#observer(),
       onHalted: (reason, cause) => this.#onHalted(incarnation, reason, cause),
       onApproval: (approval) => this.#retire({ kind: 'setAside', approval }),
@@ -214,7 +220,18 @@ export class NodeSupervisor<Query> {
       if (this.#nextStep !== null) await directory?.healableFiles?.close();
       else if (failure !== null) this.ending.note(failure);
     }
+    if (stateWithoutBackup !== undefined) await this.#discardBackup(stateWithoutBackup);
     return this.#nextStep ?? { kind: 'stop' };
+  }
+
+  async #discardBackup(state: GuardState): Promise<void> {
+    const { node, directory, warnings } = this.#options;
+    await directory?.discardBackup(state);
+    warnings.clear('RAFTWRIGHT_RECOVERED');
+    warnings.raise(
+      'RAFTWRIGHT_BACKUP_IGNORED',
+      `the cluster already exists, so this node gets its state from the leader instead of from ${node.backup ?? 'a backup'}`,
+    );
   }
 
   /**
@@ -244,9 +261,12 @@ export class NodeSupervisor<Query> {
     };
   }
 
-  #onHalted({ monitor }: Incarnation<Query>, reason: string, cause: unknown): void {
-    const { directory, reports } = this.#options;
+  #onHalted({ monitor, registry }: Incarnation<Query>, reason: string, cause: unknown): void {
+    const { node, directory, reports, initialState } = this.#options;
     if (this.#nextStep !== null) return;
+    const isReplaying = node.storage !== 'memory' && this.replica.replica?.hasCaughtUp !== true;
+    if (isReplaying && registry.hasFailed && initialState.retriesWithoutRecord(reason))
+      return this.#retire({ kind: 'start' });
     if (!directory || !monitor || !this.replica.replica) return this.#halt(reason);
     const { damaged } = monitor;
     const next = monitor.stepAfter(cause);

@@ -1,4 +1,4 @@
-/** Tracks a node's recovery, from the time that its corrupt replica stops until the new replica has caught up. */
+/** Tracks a node's recovery, from the time that its replica is retired until the new replica has caught up. */
 
 import type { Guard } from '../identity/index.ts';
 import type { Cancel, Clock, Replica } from '../replica/index.ts';
@@ -14,16 +14,9 @@ interface IncarnationParts {
 }
 
 export class Recovery {
-  /**
-   * Whether the state machine is usable for reads. False while it may be empty, or older than a state that the node has
-   * already served.
-   */
-  hasState = true;
-  /**
-   * The command version from before the recovery. It is used while `hasState` is false, because the new replica's empty
-   * machine registry would report version 0.
-   */
-  commandVersion = 0;
+  /** Whether the state is as new as any that the node has served. */
+  #hasCaughtUp = (): boolean => true;
+  #commandVersion = 0;
   /** Whether recovery is complete: the node has caught up, and has verified its files. */
   #isOver = true;
   readonly #clock: Clock;
@@ -36,12 +29,25 @@ export class Recovery {
     this.#reports = reports;
   }
 
+  /**
+   * Whether the state machine is usable for reads. False while it may be empty, or older than a state that the node has
+   * already served.
+   */
+  get hasState(): boolean {
+    return this.#hasCaughtUp();
+  }
+
+  /** The command version from before the recovery, while the new replica's machine registry may still be empty. */
+  get commandVersion(): number {
+    return this.hasState ? 0 : this.#commandVersion;
+  }
+
   /** Marks the start of a recovery. Call this before the state machine is reset. */
   begin(commandVersion: number): void {
     this.#stopPolling();
-    this.hasState = false;
+    this.#hasCaughtUp = () => false;
     this.#isOver = false;
-    this.commandVersion = commandVersion;
+    this.#commandVersion = commandVersion;
   }
 
   /** Polls a newly started replica, and ends the recovery once the replica has caught up and its files are verified. */
@@ -49,18 +55,18 @@ export class Recovery {
     { guard, monitor }: IncarnationParts,
     replica: Pick<Replica<never, never, never>, 'hasCaughtUp'>,
   ): void {
-    if (this.hasState || this.#isStopped || guard === null || monitor === null) return;
+    if (this.hasState || this.#isStopped) return;
+    this.#hasCaughtUp = () => replica.hasCaughtUp && !guard?.isRejoining;
+    if (monitor === null) return;
     // Verify the files now. Startup does not read the machine's SSTables, so it can succeed even if they are corrupt.
     let isChecked = false;
     void monitor.scrub.checkNow().then(() => {
       isChecked = true;
     });
     this.#stopPolling = this.#clock.every(pollMs, () => {
-      if (!replica.hasCaughtUp || guard.isRejoining) return;
-      this.hasState = true;
-      this.commandVersion = 0;
-      if (!isChecked) return;
+      if (!this.hasState || !isChecked) return;
       this.#stopPolling();
+      this.#hasCaughtUp = () => true;
       this.#isOver = true;
       this.report(monitor);
     });

@@ -51,6 +51,10 @@ export class RegistryMachine<Query>
   readonly #position = new LogPosition();
   /** Whether the machine has been initialized, either from a snapshot or from the initial state recorded in the log. */
   #isInitialized = false;
+  /** Whether the state derives from a snapshot or the recorded initial state, and not from the machine's own. */
+  #hasStoredOrigin = false;
+  /** Whether `apply` has thrown. */
+  hasFailed = false;
   readonly #initialRecords = new Map<string, InitialRecord>();
   readonly prepare?: (commands: readonly LoggedCommand[]) => Promise<void> | null;
   readonly prepareQuery?: (query: QueryRequest<Query>) => Promise<void> | null;
@@ -90,7 +94,12 @@ export class RegistryMachine<Query>
   #initialize(record: InitialRecord | undefined): void {
     if (record === undefined) return;
     this.#isInitialized = true;
-    this.#options.initialState.enforce(record);
+    this.#hasStoredOrigin = this.#options.initialState.restore(record);
+  }
+
+  /** Whether the node's state depends on the state in which the program creates a machine. */
+  get dependsOnProgram(): boolean {
+    return !this.#hasStoredOrigin && !this.awaitsInitialState;
   }
 
   get #isUninitialized(): boolean {
@@ -140,8 +149,16 @@ export class RegistryMachine<Query>
    * @throws Error on a fatal problem, after which the node must stop
    */
   apply(command: LoggedCommand): LoggedResult {
-    const index = this.#position.advance();
     this.#checkVersion(versionIn(command), 'commands');
+    try {
+      return this.#apply(command, this.#position.advance());
+    } catch (error) {
+      this.hasFailed = true;
+      throw error;
+    }
+  }
+
+  #apply(command: LoggedCommand, index: number): LoggedResult {
     const { id, machine, check } = this.#options;
     const internal = internalCommandIn(command);
     if (this.#isUninitialized && command.kind === 'command' && internal === null) {
@@ -196,6 +213,7 @@ export class RegistryMachine<Query>
   #onRestored(registry: MachineRegistry, snapshotBytes: number): void {
     this.#registry = registry;
     this.#isInitialized = true;
+    this.#hasStoredOrigin = true;
     this.#options.check.onRestored(snapshotBytes);
   }
 

@@ -11,7 +11,15 @@ import { messageOf } from '../common/message-of.ts';
 import { restoreAssembler } from '../machine/snapshot-parts.ts';
 import type { LogStore, SnapshotMeta, StoredLog, StoredState } from '../persistence/index.ts';
 import { withLoadMethods } from '../persistence/with-load-methods.ts';
-import { asLogIndex, asNodeId, asTerm, type HardState, membershipOf } from '../raft/index.ts';
+import {
+  asLogIndex,
+  asNodeId,
+  asTerm,
+  type HardState,
+  membershipOf,
+  type RaftView,
+} from '../raft/index.ts';
+import type { PeerMessage } from '../replica/index.ts';
 import { StoreWithFiles } from '../replica/log-store-with-files.ts';
 import { BackupError } from './backup-format.ts';
 import { type OpenBackup, readBackup } from './backup-reading.ts';
@@ -41,6 +49,27 @@ export interface StartingState extends Omit<ReplayOptions, 'machine' | 'version'
 type Log = StoredLog<LoggedCommand>;
 
 const firstIndex = asLogIndex(1);
+
+/**
+ * The current term after a restore. It exceeds every result of `termOf`, so in an election, any entry that the cluster
+ * has appended counts as more up to date than any backup.
+ */
+const termAfterRestore = asTerm(2 + 2 ** 16);
+
+/**
+ * Whether a node whose log holds only a backup requests the vote of a node with a longer log. The request must be
+ * dropped: in a cluster that began without a backup, the terms are lower than the backup's, so the node would win.
+ */
+export function isCampaignWithBackup(
+  message: PeerMessage<unknown, unknown>,
+  { log }: RaftView,
+): boolean {
+  if (message.kind !== 'preVoteRequest' && message.kind !== 'voteRequest') return false;
+  const { term, lastLogIndex, lastLogTerm } = message;
+  const hasOnlyBackup =
+    lastLogIndex === firstIndex && lastLogTerm < termAfterRestore && term > termAfterRestore;
+  return hasOnlyBackup && log.baseIndex + log.entries.length > firstIndex;
+}
 
 /** Wraps a log store so that loading it first restores the backup, unless the store already has data. */
 export function withStartingState(
@@ -74,7 +103,7 @@ async function initializedLog(
   const { hardState, snapshot, entries } = log;
   const { host, backup, id } = startingState;
   if (hardState.currentTerm > 0 || hardState.votedFor !== null) return log;
-  if (snapshot !== null) return persistTerm(store, log, snapshot.term);
+  if (snapshot !== null) return persistTerm(store, log);
   if (backup !== null) {
     if (await host.isFolder(backup)) return restoreFromSurvivor(backup, store, log, startingState);
     return readBackup(host, backup, (file) => restoreFromBackup(file, store, log, startingState));
@@ -154,7 +183,7 @@ async function writeFirstSnapshot(
     if (store.saveSnapshotParts !== undefined) store.saveSnapshotParts(snapshot, parts, done);
     else store.saveSnapshot(snapshot, Buffer.concat([...parts]), done);
   });
-  return persistTerm(store, { ...log, snapshot, entries: [entry] }, term);
+  return persistTerm(store, { ...log, snapshot, entries: [entry] });
 }
 
 /**
@@ -165,12 +194,8 @@ function termOf(hash: Buffer): SnapshotMeta['term'] {
   return asTerm(2 + hash.readUInt16BE());
 }
 
-async function persistTerm(
-  store: LogStore<LoggedCommand>,
-  log: Log,
-  currentTerm: SnapshotMeta['term'],
-): Promise<Log> {
-  const hardState: HardState = { currentTerm, votedFor: null };
+async function persistTerm(store: LogStore<LoggedCommand>, log: Log): Promise<Log> {
+  const hardState: HardState = { currentTerm: termAfterRestore, votedFor: null };
   await awaitCallback((done) =>
     store.write({ hardState, snapshotChunk: null, truncateFrom: null, entries: [] }, done),
   );

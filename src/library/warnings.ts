@@ -9,7 +9,9 @@ export type WarningCode =
   | 'RAFTWRIGHT_COMPARISON_SKIPPED'
   | 'RAFTWRIGHT_SNAPSHOT_FAILED'
   | 'RAFTWRIGHT_MACHINE_RESET'
-  | 'RAFTWRIGHT_RECOVERED';
+  | 'RAFTWRIGHT_INITIAL_STATE_IGNORED'
+  | 'RAFTWRIGHT_RECOVERED'
+  | 'RAFTWRIGHT_BACKUP_IGNORED';
 
 /** Warnings are truncated to this length, because they may quote client-chosen keys from the state. */
 const maxMessageLength = 2000;

@@ -14,6 +14,7 @@ import { withLoadMethods } from '../persistence/with-load-methods.ts';
 import { asNodeId, membershipOf } from '../raft/index.ts';
 import {
   joinObservers,
+  type PeerMessage,
   Replica,
   type ReplicaOptions,
   type SessionCommand,
@@ -43,6 +44,8 @@ export interface StartOptions<Command, Query, Result>
   >;
   /** False while the node should not receive priority-based leadership transfers. Default: true. */
   readonly mayLead?: () => boolean;
+  /** False for a message that must be dropped. Default: true. */
+  readonly admits?: (message: PeerMessage<unknown, unknown>) => boolean;
   /** Called once the peer connection is open. The caller must close it, even if startup fails later. */
   readonly onConnected?: (connection: ReplicaConnection<Command, Result>) => void;
   /** Called when the replica has stopped. */
@@ -59,6 +62,7 @@ export async function startReplica<Command, Query, Result>(
     guard,
     links,
     mayLead = () => true,
+    admits = () => true,
     onConnected,
     onStopped,
     ...rest
@@ -74,7 +78,9 @@ export async function startReplica<Command, Query, Result>(
       id: node,
       clock,
       seed,
-      receive: (message) => replica?.receive(message),
+      receive(message) {
+        if (admits(message)) replica?.receive(message);
+      },
       lost: (peer) => replica?.notePeerLost(peer),
       alive: (peer) => replica?.notePeerAlive(peer),
       measured: (peer) => replica?.notePeerMeasured(peer),

@@ -24,6 +24,7 @@ import { MemoryStore } from '../../src/persistence/index.ts';
 import { asLogIndex } from '../../src/raft/index.ts';
 import type { Operation, Outcome } from '../../src/replica/index.ts';
 import { leaderOf, Sum, type SumNode, type SumOptions, startSumCluster } from './cluster.ts';
+import { DurableCluster } from './durable-cluster.ts';
 
 function directoryFor(t: TestContext): string {
   const directory = mkdtempSync(join(tmpdir(), 'raftwright-backup-'));
@@ -271,6 +272,30 @@ test('nodes restored from different backups never mix their states', async (t) =
   const [a, b] = cluster.nodes.map((node) => node.queryStale('sum'));
   assert.ok(a === 6 || b === 5, `${a} and ${b}`);
 });
+
+for (const origin of ['another backup', 'no backup']) {
+  test(`without identity checks, a late node with a backup never leads a cluster that began with ${origin}`, async (t) => {
+    const first = origin === 'no backup' ? {} : { backup: await backupOfSix(t) };
+    const backup = join(directoryFor(t), 'newer');
+    for (let commands = 1; commands <= 6; commands++) {
+      const settings = { snapshotEntries: 2, trailingEntries: 0 };
+      const cluster = new DurableCluster({ machine: () => new Sum(), settings });
+      await cluster.start('ab', first);
+      // The term of a restored backup depends on its contents, so try several.
+      for (let sent = 0; sent < commands; sent++) await cluster.command('a');
+      await advanceUntilSettled(cluster.clock, cluster.node('a').backup(backup));
+      const sum = await cluster.command('a');
+      // Let c campaign first, and while there is no leader.
+      await cluster.start('ab', { settings: { electionTimeoutTicks: { min: 100, max: 200 } } });
+      await cluster.start('c', { backup });
+      for (let step = 0; step < 300; step++) {
+        await cluster.clock.advance(10);
+        assert.notEqual(cluster.node('c').status().role, 'leader');
+      }
+      assert.equal(await cluster.query('a'), sum);
+    }
+  });
+}
 
 /** A state machine with 1 MB snapshot parts, which reports when the second part is read. */
 class StreamingMachine {

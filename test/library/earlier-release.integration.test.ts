@@ -1,4 +1,4 @@
-/** Compatibility of this version with the nodes, directories and backups of 0.5.0. */
+/** Compatibility of this version with the nodes, directories and backups of 0.5.0 and 0.6.0. */
 
 import assert from 'node:assert/strict';
 import { join } from 'node:path';
@@ -9,6 +9,7 @@ import { eventLoopClock, until } from '../transport/tcp-helpers.ts';
 import { longTimeout, TcpCluster } from './tcp-cluster.ts';
 
 const earlier = await earlierLibrary(releases['0.5.0']);
+const previous = await earlierLibrary(releases['0.6.0']);
 
 /** Keeps a note for each command, and returns the command's version. */
 class Notes {
@@ -108,4 +109,47 @@ test('a backup or data directory written by 0.5.0 keeps its state machine versio
     assert.equal(await node.command(note, longTimeout), 2);
     assert.equal(await node.query(null, longTimeout), 2);
   }
+});
+
+/** A program whose machine starts with this many notes. */
+const program = (machineVersion: number, count: number) => ({
+  machineVersion,
+  machine: () => Object.assign(new Notes(), { notes: Array(count).fill(note) }),
+});
+
+test('a log of 0.6.0 is replayed from its recorded initial state', async (t) => {
+  const cluster = new TcpCluster(t, options, ['a']);
+  cluster.library = previous;
+  await cluster.bootstrap(note, program(1, 0));
+  cluster.library = current;
+  assert.equal(await (await cluster.start('a', program(2, 10))).query(null, longTimeout), 1);
+});
+
+test('a log of 0.5.0 keeps its initial state once this version has replayed it', async (t) => {
+  const cluster = new TcpCluster(t, options, ['a']);
+  cluster.library = earlier;
+  await cluster.bootstrap(note, program(1, 0));
+  cluster.library = current;
+  const node = await cluster.start('a', program(1, 0));
+  await until('a has taken a snapshot', () => node.status().snapshotIndex > 0);
+  assert.equal(await (await cluster.start('a', program(2, 10))).query(null, longTimeout), 1);
+});
+
+test('a cluster whose initial state was replaced under 0.6.0 still starts, and keeps its present state', async (t) => {
+  const cluster = new TcpCluster(t, options, ['a']);
+  cluster.library = previous;
+  await cluster.bootstrap(note, program(1, 0));
+  const upgraded = await cluster.start('a', program(2, 10));
+  const outcome = await upgraded.submit({ kind: 'command', command: note }, longTimeout);
+  assert.ok(outcome.kind === 'done');
+  await until(
+    'a has logged its state hash',
+    () => upgraded.status().commitIndex >= outcome.index + 2,
+  );
+  cluster.library = current;
+  const node = await cluster.start('a', program(2, 10));
+  assert.equal(await node.query(null, longTimeout), 12);
+  assert.match(node.explain(), /cannot replay the log from the cluster's initial state/);
+  await until('a has taken a snapshot', () => node.status().snapshotIndex > 0);
+  assert.equal(await (await cluster.start('a', program(3, 20))).query(null, longTimeout), 12);
 });

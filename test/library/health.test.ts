@@ -225,9 +225,10 @@ test('a node whose state has diverged is alive but not ready, and emits a proces
   const cluster = await startMonitoredCluster(t);
   const warn = t.mock.method(process, 'emitWarning', () => {});
   const { leader } = await electLeader(cluster);
-  const machine = (): Sum => Object.assign(new Sum(), { total: 100 });
+  const machine = (): Sum => Object.assign(new Sum(), { apply: () => 100 });
   const learner = await cluster.start('d', { isJoining: true, machine });
   await advanceUntilSettled(cluster.clock, leader.changeMembership(['a', 'b', 'c'], ['d']));
+  await advanceUntilSettled(cluster.clock, leader.command(1));
   await cluster.clock.advance(7000);
   assert.match(await cluster.probe(learner, 'readyz'), /^consistent failed: .* state is wrong/);
   assert.equal(await cluster.probe(learner, 'livez'), 'ok');

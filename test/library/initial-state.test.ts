@@ -1,4 +1,4 @@
-/** Machines whose state outlives their process, as in a file or a database. */
+/** A log is replayed from the state in which it began, even if a new machine starts in another state. */
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
@@ -77,15 +77,133 @@ test('a joining node discards any state that its state machine loaded from a lef
   assert.deepEqual(await cluster.query('d'), { balance: 100 });
 });
 
-test('adding a field to an unversioned state machine causes no reset and no outage', async () => {
-  const cluster = new DurableCluster({ machine: () => new Account() });
+/** Sells tickets while any are left. */
+const tickets =
+  (left: number, padding = '') =>
+  () => {
+    let state = { left, sold: 0, padding };
+    return {
+      apply: () => state.left > 0 && state.left-- > 0 && ++state.sold,
+      query: () => state.sold,
+      snapshot: () => state,
+      restore(snapshot: typeof state) {
+        state = snapshot;
+      },
+    };
+  };
+
+const upgrades = [
+  { name: 'a new version', before: { machineVersion: 1 }, after: { machineVersion: 2 } },
+  { name: 'its first version', before: {}, after: { machineVersion: 1 } },
+  { name: 'no version', before: {}, after: {} },
+];
+const sizes = { recorded: '', 'too large to be recorded': 'x'.repeat(64 * 1024) };
+
+for (const { name, before, after } of upgrades) {
+  for (const [size, padding] of Object.entries(sizes)) {
+    test(`a program with ${name} does not replace an initial state that is ${size}`, async () => {
+      const cluster = new DurableCluster({ machine: tickets(100, padding), ...before });
+      const upgraded = { machine: tickets(1), ...after };
+      await cluster.start('abc');
+      for (let sold = 0; sold < 3; sold++) await cluster.command('a');
+      await cluster.start('d', { isJoining: true, ...upgraded });
+      await advanceUntilSettled(cluster.clock, cluster.node('a').changeMembership([...'abcd']));
+      assert.equal(await cluster.query('d'), 3);
+      for (const id of 'abc') {
+        await cluster.start(id, upgraded);
+        assert.equal(await cluster.query(id), 3);
+      }
+    });
+  }
+}
+
+test('a node that joins a cluster with in-memory storage starts from the initial state of that cluster', async () => {
+  const cluster = new DurableCluster({ machine: tickets(100), storage: 'memory' });
+  await cluster.start('abc');
+  for (let sold = 0; sold < 3; sold++) await cluster.command('a');
+  await cluster.start('d', { isJoining: true, machine: tickets(1) });
+  await advanceUntilSettled(cluster.clock, cluster.node('a').changeMembership([...'abcd']));
+  assert.equal(await cluster.query('d'), 3);
+});
+
+test('a machine that keeps a large initial state in a file does not apply its log twice', async () => {
+  const file = { text: JSON.stringify({ balance: 0, padding: 'x'.repeat(64 * 1024) }) };
+  const cluster = new DurableCluster({ nodes: ['a'], machine: () => new Account(file) });
+  for (const balance of [100, 200]) {
+    await cluster.start('a');
+    await cluster.command('a', 100);
+    assert.equal(((await cluster.query('a')) as Account['state']).balance, balance);
+  }
+});
+
+/** A later program, which has added a field. */
+class CountingAccount extends Account {
+  constructor() {
+    super({ text: '{"balance":0,"deposits":0}' });
+  }
+}
+
+test('a new version that fills in a new field when it restores the initial state causes no warning', async () => {
+  class Migrating extends CountingAccount {
+    override restore(state: Account['state']): void {
+      super.restore({ deposits: 0, ...state });
+    }
+  }
+  const cluster = new DurableCluster({ machine: () => new Account(), machineVersion: 1 });
   await cluster.start('abc');
   await cluster.command('a', 100);
   for (const id of 'abc') {
-    await cluster.start(id, { machine: () => new Account({ text: '{"balance":0,"deposits":0}' }) });
+    await cluster.start(id, { machine: () => new Migrating(), machineVersion: 2 });
     await cluster.clock.advance(7000);
     assert.deepEqual(await cluster.query(id), { balance: 100, deposits: 1 });
+    assert.deepEqual(cluster.warningsOf(id), []);
   }
+});
+
+const incompatible = {
+  restore: class extends CountingAccount {
+    override restore(state: Account['state']): void {
+      assert.ok('deposits' in state);
+      super.restore(state);
+    }
+  },
+  apply: class extends CountingAccount {
+    override apply(amount: number): void {
+      assert.ok('deposits' in this.state);
+      super.apply(amount);
+    }
+  },
+};
+
+for (const [method, Machine] of Object.entries(incompatible)) {
+  test(`a program whose ${method} method fails on the recorded initial state warns, and starts from its own`, async () => {
+    const cluster = new DurableCluster({ machine: () => new Account() });
+    await cluster.start('abc');
+    await cluster.command('a', 100);
+    for (const id of 'abc') {
+      await cluster.start(id, { machine: () => new Machine() });
+      assert.deepEqual(await cluster.query(id), { balance: 100, deposits: 1 });
+      await cluster.ready(id);
+      assert.deepEqual(cluster.node(id).queryStale(null), { balance: 100, deposits: 1 });
+      assert.equal(cluster.warningsOf(id).at(-1), 'RAFTWRIGHT_INITIAL_STATE_IGNORED');
+    }
+  });
+}
+
+test('a replay from the wrong initial state is not made permanent by a snapshot', async () => {
+  const unreadable = () => ({
+    ...tickets(1)(),
+    restore: ({ left }: { left: number }) => assert.equal(left, 1),
+  });
+  const cluster = new DurableCluster({ nodes: ['a'], machine: tickets(100) });
+  await cluster.start('a');
+  for (let sold = 0; sold < 3; sold++) await cluster.command('a');
+  await cluster.clock.advance(7000);
+  await cluster.start('a', { machine: unreadable });
+  assert.equal(await cluster.query('a'), 1);
+  await cluster.clock.advance(12_000);
+  await cluster.start('a', { machine: tickets(1) });
+  assert.equal(await cluster.query('a'), 3);
 });
 
 for (const stale of 'abc') {
@@ -98,7 +216,7 @@ for (const stale of 'abc') {
   });
 }
 
-test("a node stops if its state machine's restore method does not remove data left by an earlier run", async () => {
+test("a node with machineVersion stops if its state machine's restore method does not remove data left by an earlier run", async () => {
   const rows = new Set<unknown>();
   const machine = () => ({
     apply: (row: unknown) => rows.add(row).size,
@@ -108,7 +226,7 @@ test("a node stops if its state machine's restore method does not remove data le
       for (const row of snapshot.rows) rows.add(row);
     },
   });
-  const cluster = new DurableCluster({ nodes: ['a'], machine });
+  const cluster = new DurableCluster({ nodes: ['a'], machine, machineVersion: 1 });
   await cluster.start('a');
   await cluster.command('a', 100);
   await cluster.start('a');

@@ -82,7 +82,6 @@ export class Process {
       disk,
       clock: this.clock,
       createId,
-      isRestoreNew: false,
       rejoinsAs: mayRejoin ? 'voter' : null,
       onChange: onAdmissionStatus,
       checkFiles: () => this.checkFiles(),

@@ -104,7 +104,6 @@ export class Peers {
       initialNodes: bootstrap.first,
       disk,
       clock,
-      isRestoreNew: true,
       createId: () => host.randomBytes(16).toString('hex'),
       hasRandomPort: flags.listenPeerUrls.every(hasEphemeralPort),
       // A member rejoins as a learner, and membership-sync.ts later promotes it to voter.

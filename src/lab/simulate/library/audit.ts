@@ -16,6 +16,8 @@ export class Audit {
   readonly #minVersions = new Map<number, number>();
   /** The number of commands in the snapshot with which the cluster began. */
   #restoredCount = Number.POSITIVE_INFINITY;
+  /** The `origin` of the state to which the first command was applied. */
+  #origin: number | null = null;
 
   constructor(world: World) {
     this.#world = world;
@@ -42,6 +44,12 @@ export class Audit {
       'once',
       position === first,
       `${what}, but the command was first applied ${first}`,
+    );
+    this.#origin ??= before.origin;
+    this.#world.check(
+      'initial',
+      before.origin === this.#origin,
+      `${what}, to the initial state of build ${before.origin} instead of ${this.#origin}`,
     );
     this.#world.check('version', version >= minVersion, `${what} instead of ${minVersion}`);
   }

@@ -16,12 +16,14 @@ export class Cluster implements ClusterConfig {
   servers: readonly Server[];
   /** The lowest state machine version of any server. It increases when a rolling upgrade has finished. */
   version: number;
+  /** The build of the program, which increases with each completed deployment. */
+  build: number;
 
   constructor(
     world: World,
     clients: Clients,
     nodes: readonly string[],
-    version: number,
+    { version, build }: Pick<Cluster, 'version' | 'build'>,
     backup: string | null = null,
   ) {
     this.world = world;
@@ -31,6 +33,7 @@ export class Cluster implements ClusterConfig {
     this.backup = backup;
     this.addresses = new Map(nodes.map((id) => [id, id]));
     this.version = version;
+    this.build = build;
     this.servers = nodes.map((id) => new Server(this, id, version));
   }
 
@@ -51,13 +54,18 @@ export class Cluster implements ClusterConfig {
     return servers;
   }
 
-  /** Starts these servers if they are down, and waits until they are ready. */
-  async start(servers: readonly Server[] = this.shuffled(), rule: Rule = 'live'): Promise<void> {
+  /** Starts these servers if they are down. */
+  async launch(servers: readonly Server[] = this.shuffled()): Promise<void> {
     const maxDelayMs = this.world.rng.pick([1, 50, 1500]);
     for (const server of servers.filter(({ process }) => process === null)) {
       server.start();
       await this.world.sleepUpTo(maxDelayMs);
     }
+  }
+
+  /** Starts these servers if they are down, and waits until they are ready. */
+  async start(servers: readonly Server[] = this.shuffled(), rule: Rule = 'live'): Promise<void> {
+    await this.launch(servers);
     const what = `${servers.map(({ id }) => id)} are ready`;
     await this.world.until(rule, what, () => servers.every(({ isReady }) => isReady));
   }

@@ -62,9 +62,9 @@ async function startSuccessor(
   files: Files,
   minCount: number,
 ): Promise<Cluster> {
-  const { world, clients, version } = old;
+  const { world, clients } = old;
   const nodes = old.servers.map(({ id }) => id);
-  const cluster = new Cluster(world, clients, nodes, version, backup);
+  const cluster = new Cluster(world, clients, nodes, old, backup);
   cluster.audit.committedCount = minCount;
   for (const { volume } of cluster.servers) {
     for (const [name, bytes] of files) volume.replace(join(backupFolder, name), bytes);

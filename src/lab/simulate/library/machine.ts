@@ -22,6 +22,8 @@ export interface Result {
 }
 
 export interface State {
+  /** The build of the program that created this state. No command changes it. */
+  readonly origin: number;
   registers: { [key: string]: number };
   count: number;
   /**
@@ -39,11 +41,22 @@ export interface StateHolder {
   state: State;
 }
 
-export const initialState = (): StateHolder => ({
-  state: { registers: {}, count: 0, checksum: 0, lastId: 0, lastVersion: 0, defect: null },
+/** Each build of the program has a different initial state. */
+export const initialState = (build: number): StateHolder => ({
+  state: {
+    origin: build,
+    registers: {},
+    count: 0,
+    checksum: 0,
+    lastId: 0,
+    lastVersion: 0,
+    defect: null,
+  },
 });
 
-export interface MachineOptions extends Pick<Plan, 'format' | 'reorders'> {
+export interface MachineOptions extends Pick<Plan, 'format' | 'reorders' | 'startsLarge'> {
+  /** The build of the program. It is in each snapshot, like a default setting, but does not affect any result. */
+  readonly build: number;
   readonly holder: StateHolder;
   /** Simulates a deployed bug fix: if true, `snapshot` ignores `state.defect`. */
   readonly isFixed: boolean;
@@ -52,6 +65,9 @@ export interface MachineOptions extends Pick<Plan, 'format' | 'reorders'> {
 
 /** The padding that makes a snapshot too large for the library's state comparison between nodes. */
 const paddingBytes = 4 * 1024 * 1024;
+
+/** The padding that makes an initial state too large to be recorded in the log. */
+const initialPaddingBytes = 64 * 1024;
 
 export class Registers implements StateMachine<Command, string, Result, unknown> {
   readonly #options: MachineOptions;
@@ -78,7 +94,7 @@ export class Registers implements StateMachine<Command, string, Result, unknown>
   }
 
   snapshot(): unknown {
-    const { holder, format, isFixed } = this.#options;
+    const { holder, format, isFixed, build, startsLarge } = this.#options;
     const { state } = holder;
     const defect = isFixed ? null : state.defect;
     if (defect === 'undefinedField') {
@@ -86,7 +102,9 @@ export class Registers implements StateMachine<Command, string, Result, unknown>
       // Only the JSON format rejects `undefined`. With other formats, the state machine must throw the error itself.
       throw new TypeError('.note is undefined');
     }
-    const snapshot = { state, note: defect === 'largeState' ? 'x'.repeat(paddingBytes) : null };
+    const minBytes = startsLarge ? initialPaddingBytes : 0;
+    const note = 'x'.repeat(defect === 'largeState' ? paddingBytes : minBytes);
+    const snapshot = { state, build, note };
     return format === 'parts' ? serialize(snapshot) : snapshot;
   }
 

@@ -1,5 +1,6 @@
 /** Simulation steps for faults and routine maintenance. All servers are ready when a step begins. */
 
+import { resolve } from 'node:path';
 import type { Cluster } from './cluster.ts';
 import { dataDirectory, Server } from './server.ts';
 
@@ -40,19 +41,24 @@ export async function partition(cluster: Cluster): Promise<void> {
   world.hosts.partition([]);
 }
 
-/** Performs a rolling upgrade. Before it completes, some servers are temporarily rolled back to the old version. */
+/**
+ * Performs a rolling upgrade to a new version with a new initial state. Before it completes, some servers are
+ * temporarily rolled back to the old version.
+ */
 export async function upgrade(cluster: Cluster): Promise<void> {
-  const { world, servers, version: old } = cluster;
+  const { world, servers, version: old, build } = cluster;
+  const install = (server: Server, version: number): void => {
+    server.version = version;
+    server.build = build + version - old;
+    server.start();
+  };
   const deploy = async (server: Server, version: number): Promise<void> => {
     await stop(cluster, server);
-    server.version = version;
-    server.start();
+    install(server, version);
     await world.until('live', `all nodes are ready after the restart of ${server.id}`, () => {
       // Upgrade any node that has stopped, as its error message advises.
-      for (const stopped of servers.filter(({ process }) => process === null)) {
-        stopped.version = old + 1;
-        stopped.start();
-      }
+      for (const stopped of servers.filter(({ process }) => process === null))
+        install(stopped, old + 1);
       return servers.every(({ isReady }) => isReady);
     });
     await world.sleepUpTo(1000);
@@ -67,6 +73,19 @@ export async function upgrade(cluster: Cluster): Promise<void> {
   for (const server of servers) if (server.version === old) await deploy(server, old + 1);
   for (const server of servers) server.expectedFailure = null;
   cluster.version = old + 1;
+  cluster.build++;
+}
+
+/** Deploys a program with a new initial state and a new default. One without `machineVersion` stays without it. */
+export async function redeploy(cluster: Cluster): Promise<void> {
+  if (cluster.version > 0) return upgrade(cluster);
+  cluster.build++;
+  for (const server of cluster.shuffled()) {
+    await stop(cluster, server);
+    server.build = cluster.build;
+    await cluster.start([server]);
+    await cluster.world.sleepUpTo(6000);
+  }
 }
 
 /** Deletes a server's data directory, so that it must rejoin. Any state that the application saved itself is kept. */
@@ -74,6 +93,31 @@ export async function wipe({ world, servers }: Cluster): Promise<void> {
   const server = world.rng.pick(servers);
   server.crash();
   server.volume.remove(dataDirectory);
+}
+
+/**
+ * Deletes the directory of a server whose option `backup` names a file that was written while the cluster ran. In a
+ * restored cluster, `wipe` does the same with the backup from which the cluster began.
+ */
+export async function staleBackup(cluster: Cluster): Promise<void> {
+  const { world, servers } = cluster;
+  const server = world.rng.pick(servers);
+  const backup = resolve('/regular-backups/latest');
+  await cluster.retry('a backup is written', (node) => node.backup(backup), [server]);
+  await world.sleepUpTo(5000);
+  server.crash();
+  server.volume.remove(dataDirectory);
+  server.backup = backup;
+  await cluster.launch();
+  if (world.rng.chance(0.5)) return;
+  // Crash the server at about the time when it discards the backup.
+  await world.until(
+    'live',
+    `${server.id} is a member again`,
+    () => servers.some(({ node }) => node?.status().membership.outgoing.length) || server.isReady,
+  );
+  await world.sleepUpTo(20 * (world.plan.latencyMs + world.plan.diskMs));
+  server.crash();
 }
 
 /** Flips a bit in the log or a snapshot, so that the node must repair itself. */

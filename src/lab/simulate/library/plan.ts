@@ -8,7 +8,9 @@ export const stepNames = [
   'restart',
   'partition',
   'upgrade',
+  'redeploy',
   'wipe',
+  'staleBackup',
   'corrupt',
   'replace',
   'restore',
@@ -33,6 +35,8 @@ export interface Plan {
   readonly reorders: boolean;
   /** Whether the state machine has the bug of keeping its state across restarts, as if it saved it to its own file. */
   readonly keepsState: boolean;
+  /** Whether the initial state is too large to be recorded in the log. */
+  readonly startsLarge: boolean;
   readonly snapshotEntries: number;
   /** The mean delay of a packet, and the mean time of a sync. */
   readonly latencyMs: number;
@@ -48,6 +52,7 @@ export function drawPlan(rng: Rng): Plan {
     format: rng.pick(['json', 'json', 'v8', 'nonce', 'parts']),
     reorders: rng.chance(0.5),
     keepsState: rng.chance(0.25),
+    startsLarge: rng.chance(0.15),
     snapshotEntries: rng.pick([15, 60, 100_000]),
     latencyMs: rng.pick([1, 5, 20]),
     diskMs: rng.pick([0, 2, 20]),

@@ -1,6 +1,8 @@
 /** One run of `raftwright simulate --library`: the real `startNode` on virtual time, under load, with random steps. */
 
+import { messageOf } from '../../../common/message-of.ts';
 import { startNodeOn } from '../../../library/assemble-node.ts';
+import { silenceMs } from '../../../transport/tcp/options.ts';
 import { Rng } from '../store/rng.ts';
 import * as bugs from './bugs.ts';
 import { Clients } from './clients.ts';
@@ -22,6 +24,9 @@ const steps = { ...operations, ...disasters, ...bugs };
 
 /** The time between two requests, in milliseconds. */
 const requestIntervalMs = 70;
+
+/** How soon after a fault commands must complete. A node needs `silenceMs` to notice a dead connection. */
+const recoveryMs = silenceMs + 5000;
 
 /**
  * @param overrides replace fields of the plan that is generated from the seed
@@ -52,7 +57,7 @@ export async function simulateLibrary(
 async function runSteps(world: World, clients: Clients): Promise<void> {
   const { plan, rng } = world;
   const nodes = Array.from({ length: plan.nodeCount }, (_, at) => `n${at + 1}`);
-  let cluster = new Cluster(world, clients, nodes, plan.version);
+  let cluster = new Cluster(world, clients, nodes, { version: plan.version, build: 0 });
   world.clock.every(requestIntervalMs, () => {
     const { node } = rng.pick(cluster.servers);
     if (node !== null) void clients.send(rng.pick(['read', 'write']), node, cluster);
@@ -66,14 +71,37 @@ async function runSteps(world: World, clients: Clients): Promise<void> {
     await world.sleepUpTo(3000);
     world.log(`step: ${name}`);
     cluster = (await steps[name](cluster)) ?? cluster;
-    await cluster.start();
+    await checkRecovery(cluster);
   }
   // Give the nodes time to compare their states once more.
   await world.clock.advance(7000);
-  for (const server of cluster.servers) {
-    const write = () => clients.command({ kind: 'write', key: 'last', value: 0 });
-    await cluster.retry(`${server.id} accepts a command`, (node) => node.command(write()), [
-      server,
-    ]);
+  await checkRecovery(cluster);
+}
+
+/** Starts the servers that are down. The cluster must soon commit again, and each node once it is ready. */
+async function checkRecovery(cluster: Cluster): Promise<void> {
+  const { world, audit, clients } = cluster;
+  await cluster.launch();
+  const { committedCount } = audit;
+  await world.until(
+    'prompt',
+    'a command is committed',
+    () => audit.committedCount > committedCount,
+    recoveryMs,
+  );
+  await cluster.start();
+  for (const { id, node } of cluster.servers) {
+    let isDone = false;
+    node
+      ?.command(clients.command({ kind: 'write', key: 'last', value: 0 }), {
+        timeoutMs: recoveryMs,
+      })
+      .then(
+        () => {
+          isDone = true;
+        },
+        (error) => world.check('prompt', false, messageOf(error)),
+      );
+    await world.until('prompt', `${id} completes a command`, () => isDone, recoveryMs);
   }
 }

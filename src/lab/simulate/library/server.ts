@@ -29,6 +29,8 @@ export interface ClusterConfig {
   readonly audit: Audit;
   readonly options: { readonly cluster: string; readonly nodes: readonly string[] };
   readonly backup: string | null;
+  /** The build of the program that a new server runs. */
+  readonly build: number;
   readonly addresses: ReadonlyMap<string, string>;
   /** Called when `startNode` has resolved. */
   onStarted(node: SimulatedNode): void;
@@ -53,13 +55,17 @@ export class Server {
   process: Process | null = null;
   /** The state machine version that the server runs after its next start. */
   version: number;
+  /** The build of the program that the server runs after its next start. */
+  build: number;
+  /** The option `backup`, which the server keeps at every start. */
+  backup: string | null;
   /** Whether the server runs a fixed state machine, without the injected snapshot bugs. */
   isFixed = false;
   /** Matches the errors with which the node is currently allowed to stop. Null if no failure is expected. */
   expectedFailure: RegExp | null = null;
   readonly #cluster: ClusterConfig;
   /** State that survives restarts, as if the application saved it to a file. Used when `plan.keepsState` is set. */
-  readonly #file = initialState();
+  readonly #file: StateHolder;
 
   constructor(cluster: ClusterConfig, id: string, version: number) {
     const { clock, rng, plan } = cluster.world;
@@ -68,6 +74,9 @@ export class Server {
     this.#cluster = cluster;
     this.id = id;
     this.version = version;
+    this.build = cluster.build;
+    this.backup = cluster.backup;
+    this.#file = initialState(cluster.build);
     this.volume = new Volume(dataDirectory, { clock, random: rng.random, faults });
   }
 
@@ -89,11 +98,11 @@ export class Server {
       clock: new NodeClock({ clock: world.clock, rate: 1, deferMs: 0 }),
       network: world.hosts.networkAt(this.id, addresses),
       registry: new Registry(),
-      holder: world.plan.keepsState ? this.#file : initialState(),
+      holder: world.plan.keepsState ? this.#file : initialState(this.build),
       node: null,
       isReady: false,
     };
-    world.log(`${this.id} starts with version ${this.version}`);
+    world.log(`${this.id} starts with version ${this.version}, build ${this.build}`);
     this.process = process;
     void this.#run(process)
       .catch(messageOf)
@@ -159,9 +168,9 @@ export class Server {
     registry,
     holder,
   }: Process): NodeOptions<Command, string, Result, unknown> {
-    const { world, audit, options, backup } = this.#cluster;
+    const { world, audit, options } = this.#cluster;
     const { plan, rng } = world;
-    const { id, version, isFixed } = this;
+    const { id, version, build, backup, isFixed } = this;
     const isJoining = !options.nodes.includes(id);
     let instances = 0;
     return {
@@ -181,10 +190,11 @@ export class Server {
       machine: () =>
         new Registers({
           ...plan,
+          build,
           isFixed,
           // The first state machine instance holds the live state. The library creates further instances for its
           // checks.
-          holder: instances++ === 0 || plan.keepsState ? holder : initialState(),
+          holder: instances++ === 0 || plan.keepsState ? holder : initialState(build),
           onApply: (...applied) => audit.recordApplied(id, ...applied),
         }),
     };

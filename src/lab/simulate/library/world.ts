@@ -13,9 +13,11 @@ export const rules = {
   warned: 'a node warns when it skips a self-check or a snapshot',
   wrong: 'a node with a diverged state does not serve',
   once: 'all nodes apply each command once, in the same order',
+  initial: 'all nodes apply the log to the same initial state',
   recovery: 'a restore keeps the data and excludes the old nodes',
   linearizable: 'the history is linearizable',
   live: 'the cluster serves requests after the faults end',
+  prompt: 'commands complete soon after the last fault',
 } as const;
 
 export type Rule = keyof typeof rules;
@@ -24,7 +26,6 @@ export type Rule = keyof typeof rules;
 export class RunAbortedError extends Error {}
 
 const pollMs = 100;
-const timeoutMs = 60_000;
 
 export class World {
   readonly clock: VirtualClock = new VirtualClock();
@@ -58,8 +59,13 @@ export class World {
     return this.clock.advance(this.rng.below(ms));
   }
 
-  /** Advances the clock until a condition holds. @throws RunAbortedError after a minute */
-  async until(rule: Rule, what: string, condition: () => boolean): Promise<void> {
+  /** Advances the clock until a condition holds. @throws RunAbortedError after `timeoutMs` */
+  async until(
+    rule: Rule,
+    what: string,
+    condition: () => boolean,
+    timeoutMs = 60_000,
+  ): Promise<void> {
     const endMs = this.clock.now() + timeoutMs;
     while (!condition()) {
       if (this.clock.now() >= endMs) {

@@ -72,6 +72,23 @@ const brokenNodes: readonly [Rule, string, Partial<Plan>, typeof startNodeOn][] 
     { steps: ['loseQuorum'] },
     (host, { backup: _, ...options }) => startNodeOn(host, options),
   ],
+  [
+    'initial',
+    'replays its log from the initial state of a new program',
+    { steps: ['upgrade'], startsLarge: false, snapshotEntries: 100_000 },
+    (host, options) =>
+      startNodeOn(host, {
+        ...options,
+        machine: () => Object.assign(options.machine(), { restore() {} }),
+      }),
+  ],
+  [
+    'prompt',
+    'is ready, but completes no command',
+    { steps: [] },
+    async (...args) =>
+      Object.assign(await startNodeOn(...args), { command: () => new Promise<never>(() => {}) }),
+  ],
 ];
 
 for (const [rule, defect, plan, startNode] of brokenNodes) {

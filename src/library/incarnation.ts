@@ -5,7 +5,8 @@
 
 import { Shutdown } from '../common/shutdown.ts';
 import type { Guard, GuardState, RepairApproval } from '../identity/index.ts';
-import { FileStore } from '../persistence/index.ts';
+import { FileStore, type LogStore } from '../persistence/index.ts';
+import { withLoadStep } from '../persistence/with-load-methods.ts';
 import type { RaftView } from '../raft/index.ts';
 import { type Clock, joinObservers, type Observer, type PeerMessage } from '../replica/index.ts';
 import { FileMonitor } from '../startup/file-monitor.ts';
@@ -19,7 +20,12 @@ import type { Host } from './host.ts';
 import type { InitialState } from './initial-state.ts';
 import type { Instruments } from './instruments.ts';
 import { isInternalCommand } from './internal-commands.ts';
-import { type ClosableLogStore, createLogStore, withLoadCheck } from './log-store.ts';
+import {
+  type ClosableLogStore,
+  createLogStore,
+  readSnapshotPrefix,
+  withDirectory,
+} from './log-store.ts';
 import {
   type LoggedCommand,
   type LoggedResult,
@@ -33,7 +39,7 @@ import { createGuard } from './node-guard.ts';
 import { type CommonOptions, clusterOnNetwork, hasLeaseReads } from './node-options.ts';
 import { RegistryMachine } from './registry-machine.ts';
 import { reportSnapshotFailure } from './snapshot-failures.ts';
-import { isCampaignWithBackup, type StartingState, withStartingState } from './starting-state.ts';
+import { initializedLog, isCampaignWithBackup } from './starting-state.ts';
 import { StateCheck } from './state-check.ts';
 import { type Text, textBytes } from './text.ts';
 import type { AnyTextMachine, QueryRequest } from './text-machine.ts';
@@ -155,29 +161,13 @@ export class Incarnation<Query> {
    */
   async start(): Promise<TextReplica<Query>> {
     const { host, node, directory, instruments, clock, seed } = this.#options;
-    const {
-      id,
-      nodes,
-      storage,
-      network,
-      machineVersion = 0,
-      compareStates = true,
-      maxOpenRequests,
-    } = node;
+    const { id, nodes, network, maxOpenRequests } = node;
     const { registry, maintenance, guard, monitor } = this;
     const leaseReads = hasLeaseReads(node);
     const store = createLogStore(host, node, directory?.disk, instruments.wal, (damage) =>
       monitor?.reportDamage(damage),
     );
     this.#store = store;
-    const starting: StartingState = {
-      ...this.#options,
-      id,
-      nodes,
-      machineVersion,
-      compareStates,
-      registry,
-    };
     const replica = await startReplica<Text, QueryRequest<Query>, Text>({
       node: id,
       first: nodes,
@@ -189,9 +179,7 @@ export class Incarnation<Query> {
       sizeOf: textBytes,
       shedsLoad: true,
       ...this.#hooks(),
-      store: withLoadCheck(withStartingState(store, starting), storage, (stored) =>
-        registry.checkStored(stored),
-      ),
+      store: this.#withStartup(store),
       links: this.#links(),
       onConnected: (connection) => {
         this.connection = connection;
@@ -210,6 +198,25 @@ export class Incarnation<Query> {
     return replica;
   }
 
+  /** Makes loading the store check its contents, and restore the backup if it is empty. */
+  #withStartup(store: LogStore<LoggedCommand>): LogStore<LoggedCommand> {
+    const { id, nodes, storage, machineVersion = 0, compareStates = true } = this.#options.node;
+    const { registry } = this;
+    const starting = { ...this.#options, id, nodes, machineVersion, compareStates, registry };
+    return withLoadStep(
+      store,
+      async (log, data) => {
+        const snapshot =
+          log.snapshot && (data ?? (await readSnapshotPrefix(store, log.snapshot.index)));
+        registry.checkStored(snapshot, log.entries);
+        return initializedLog(store, log, starting);
+      },
+      (error) => {
+        throw withDirectory(error, storage);
+      },
+    );
+  }
+
   #hooks() {
     const { host, warnings } = this.#options;
     const { versions, check } = this;
@@ -222,6 +229,9 @@ export class Incarnation<Query> {
       },
       admits: (message: PeerMessage<unknown, unknown>) =>
         this.#core === null || !isCampaignWithBackup(message, this.#core),
+      beforeApply: (index: number) => {
+        this.registry.appliedIndex = index;
+      },
       mayLead: () => check.wrongState === null,
       onSnapshotError: (error: unknown) => {
         if (this.#core === null) throw error;
@@ -235,7 +245,6 @@ export class Incarnation<Query> {
       onLoaded: (core) => {
         this.#core = core;
       },
-      onDrain: (effects) => this.registry.expect(effects),
       onRoleChange: () => this.maintenance.checkSoon(),
       onSnapshotTaken: (bytes) => {
         this.#options.warnings.clear('RAFTWRIGHT_SNAPSHOT_FAILED');

@@ -1,4 +1,4 @@
-/** Creates a node's log store, and validates its contents on load. */
+/** Creates a node's log store. */
 
 import { messageOf } from '../common/message-of.ts';
 import { isError } from '../common/realm.ts';
@@ -8,9 +8,7 @@ import {
   FileStore,
   type LogStore,
   MemoryStore,
-  type StoredState,
 } from '../persistence/index.ts';
-import { withLoadMethods } from '../persistence/with-load-methods.ts';
 import type { LogIndex } from '../raft/index.ts';
 import type { Host } from './host.ts';
 import type { Instruments } from './instruments.ts';
@@ -54,36 +52,8 @@ export function createLogStore(
   return store;
 }
 
-/** Wraps a store, so that its contents are checked when they are loaded. */
-export function withLoadCheck(
-  store: LogStore<LoggedCommand>,
-  storage: Storage,
-  check: (stored: StoredState<LoggedCommand>) => void,
-): LogStore<LoggedCommand> {
-  const { loadLog } = store;
-  const rethrowWithContext = (error: unknown): never => {
-    throw withDirectory(error, storage);
-  };
-  return withLoadMethods(store, {
-    async load() {
-      const stored = await store.load().catch(rethrowWithContext);
-      check(stored);
-      return stored;
-    },
-    ...(loadLog && {
-      async loadLog() {
-        const log = await loadLog.call(store).catch(rethrowWithContext);
-        const { snapshot: meta } = log;
-        const snapshot = meta && { meta, data: await readSnapshotPrefix(store, meta.index) };
-        check({ ...log, snapshot });
-        return log;
-      },
-    }),
-  });
-}
-
 /** Reads the beginning of a snapshot, up to the end of its machine registry. */
-async function readSnapshotPrefix(
+export async function readSnapshotPrefix(
   store: LogStore<LoggedCommand>,
   index: LogIndex,
 ): Promise<Uint8Array> {
@@ -103,7 +73,7 @@ async function readSnapshotPrefix(
  * Prefixes a file system error with `storage.directory`, because the original message names only a file and a system
  * call.
  */
-function withDirectory(error: unknown, storage: Storage): unknown {
+export function withDirectory(error: unknown, storage: Storage): unknown {
   const isFileSystemError = isError(error) && 'syscall' in error;
   if (!isFileSystemError || storage === 'memory' || !('directory' in storage)) return error;
   const what = `cannot use storage.directory ${storage.directory}: ${messageOf(error)}`;

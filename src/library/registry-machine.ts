@@ -9,8 +9,7 @@ import {
   restoreAssembler,
   snapshotPartsAfter,
 } from '../machine/snapshot-parts.ts';
-import type { StoredState } from '../persistence/index.ts';
-import type { Effect } from '../raft/index.ts';
+import type { Entry } from '../raft/index.ts';
 import { plainError } from './errors.ts';
 import type { Format } from './formats.ts';
 import type { InitialRecord, InitialState } from './initial-state.ts';
@@ -19,7 +18,6 @@ import {
   isInternalCommand,
   parseInternalCommand,
 } from './internal-commands.ts';
-import { LogPosition } from './log-position.ts';
 import { internalCommandIn, type LoggedCommand, type LoggedResult } from './logged-command.ts';
 import {
   emptyRegistry,
@@ -48,7 +46,8 @@ export class RegistryMachine<Query>
 {
   readonly #options: RegistryMachineOptions<Query>;
   #registry: MachineRegistry = emptyRegistry;
-  readonly #position = new LogPosition();
+  /** The index of the command that was applied last, or is being applied. The caller of `apply` sets it. */
+  appliedIndex = 0;
   /** Whether the machine has been initialized, either from a snapshot or from the initial state recorded in the log. */
   #isInitialized = false;
   /** Whether the state derives from a snapshot or the recorded initial state, and not from the machine's own. */
@@ -109,10 +108,11 @@ export class RegistryMachine<Query>
   /**
    * Checks the contents of the store before they are applied.
    *
+   * @param snapshot at least the part of the snapshot that holds the registry
    * @throws Error when a newer machine version has written them
    */
-  checkStored({ snapshot, entries }: StoredState<LoggedCommand>): void {
-    if (snapshot !== null) this.#checkVersion(decodeRegistry(snapshot.data).version, 'a snapshot');
+  checkStored(snapshot: Uint8Array | null, entries: readonly Entry<LoggedCommand>[]): void {
+    if (snapshot !== null) this.#checkVersion(decodeRegistry(snapshot).version, 'a snapshot');
     for (const entry of entries) {
       if (entry.kind === 'command') this.#checkVersion(versionIn(entry.command), 'commands');
     }
@@ -130,19 +130,6 @@ export class RegistryMachine<Query>
     format.decode(bytesOf(text));
   }
 
-  /** The index of the command that was applied last, or is being applied. */
-  get appliedIndex(): number {
-    return this.#position.index;
-  }
-
-  /**
-   * Records the log indices of the commands that are about to be applied, because `apply` does not receive them. Call
-   * this before the effects are executed.
-   */
-  expect(effects: readonly Effect<unknown>[]): void {
-    this.#position.expect(effects);
-  }
-
   /**
    * Applies a logged command, and updates the machine registry.
    *
@@ -151,7 +138,7 @@ export class RegistryMachine<Query>
   apply(command: LoggedCommand): LoggedResult {
     this.#checkVersion(versionIn(command), 'commands');
     try {
-      return this.#apply(command, this.#position.advance());
+      return this.#apply(command, this.appliedIndex);
     } catch (error) {
       this.hasFailed = true;
       throw error;

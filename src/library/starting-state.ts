@@ -9,8 +9,7 @@
 import { awaitCallback } from '../common/await-callback.ts';
 import { messageOf } from '../common/message-of.ts';
 import { restoreAssembler } from '../machine/snapshot-parts.ts';
-import type { LogStore, SnapshotMeta, StoredLog, StoredState } from '../persistence/index.ts';
-import { withLoadMethods } from '../persistence/with-load-methods.ts';
+import type { LogStore, SnapshotMeta, StoredLog } from '../persistence/index.ts';
 import {
   asLogIndex,
   asNodeId,
@@ -71,31 +70,8 @@ export function isCampaignWithBackup(
   return hasOnlyBackup && log.baseIndex + log.entries.length > firstIndex;
 }
 
-/** Wraps a log store so that loading it first restores the backup, unless the store already has data. */
-export function withStartingState(
-  store: LogStore<LoggedCommand>,
-  startingState: StartingState,
-): LogStore<LoggedCommand> {
-  const { loadLog } = store;
-  return withLoadMethods(store, {
-    async load(): Promise<StoredState<LoggedCommand>> {
-      const stored = await store.load();
-      const { snapshot } = stored;
-      const log = await initializedLog(
-        store,
-        { ...stored, snapshot: snapshot?.meta ?? null },
-        startingState,
-      );
-      if (log.snapshot === null || snapshot !== null) return { ...log, snapshot };
-      return { ...log, snapshot: { meta: log.snapshot, data: await readWholeSnapshot(store) } };
-    },
-    ...(loadLog && {
-      loadLog: async () => initializedLog(store, await loadLog.call(store), startingState),
-    }),
-  });
-}
-
-async function initializedLog(
+/** Restores the backup into a store that has just loaded `log`, unless it already has data. */
+export async function initializedLog(
   store: LogStore<LoggedCommand>,
   log: Log,
   startingState: StartingState,
@@ -127,9 +103,9 @@ async function restoreFromSurvivor(
     const { usedVersion, hash, report } = await replaySurvivor(host, path, replayOptions);
     registry.beginAtVersion(usedVersion);
     const target = files ? new StoreWithFiles(store, files) : store;
-    const initializedLog = await writeFirstSnapshot(termOf(hash), target, log, startingState);
+    const restored = await writeFirstSnapshot(termOf(hash), target, log, startingState);
     warnings.raise('RAFTWRIGHT_RECOVERED', report);
-    return initializedLog;
+    return restored;
   } finally {
     // Close the state machine's files. The replica reopens them from the new snapshot.
     await files?.healable?.close();
@@ -200,13 +176,4 @@ async function persistTerm(store: LogStore<LoggedCommand>, log: Log): Promise<Lo
     store.write({ hardState, snapshotChunk: null, truncateFrom: null, entries: [] }, done),
   );
   return { ...log, hardState };
-}
-
-function readWholeSnapshot(store: LogStore<LoggedCommand>): Promise<Uint8Array> {
-  return new Promise((resolve, reject) => {
-    store.readSnapshot(firstIndex, 0, Number.POSITIVE_INFINITY, (part) => {
-      if (part === null) reject(new Error(`the log store has lost the snapshot at ${firstIndex}`));
-      else resolve(part.data);
-    });
-  });
 }

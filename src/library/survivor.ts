@@ -175,10 +175,12 @@ async function applyLog(
     });
   }
   for (const batch of batchesOf(tail)) {
-    machine.expect([{ kind: 'apply', entries: batch, requestIds: [] }]);
-    const commands = batch.flatMap((entry) => (entry.kind === 'command' ? entry.command : []));
-    await machine.prepare?.(commands);
-    for (const command of commands) machine.apply(command);
+    const logged = batch.filter((entry) => entry.kind === 'command');
+    await machine.prepare?.(logged.map(({ command }) => command));
+    for (const { index, command } of logged) {
+      machine.appliedIndex = index;
+      machine.apply(command);
+    }
   }
   return last;
 }

@@ -24,6 +24,7 @@ export interface ApplierOptions<Command, Query, Result> {
   readonly store: LogStore<Command>;
   readonly clock: Clock;
   readonly observer?: Observer;
+  readonly beforeApply?: (index: LogIndex) => void;
   readonly wantsSnapshot?: (index: LogIndex) => boolean;
   readonly onSnapshotError?: (error: unknown) => void;
 }
@@ -49,6 +50,7 @@ export class Applier<Command, Query, Result> {
   readonly #store: LogStore<Command>;
   readonly #clock: Clock;
   readonly #observer: Observer;
+  readonly #beforeApply: ((index: LogIndex) => void) | undefined;
   readonly #wantsSnapshot: (index: LogIndex) => boolean;
   readonly #onSnapshotError: (error: unknown) => void;
   readonly #onFailure: (error: unknown) => void;
@@ -67,6 +69,7 @@ export class Applier<Command, Query, Result> {
     this.#store = store;
     this.#clock = clock;
     this.#observer = observer;
+    this.#beforeApply = options.beforeApply;
     this.#wantsSnapshot = wantsSnapshot ?? (() => true);
     this.#onSnapshotError = onSnapshotError ?? onFailure;
     this.#onFailure = onFailure;
@@ -152,6 +155,7 @@ export class Applier<Command, Query, Result> {
       const entry = entries[position];
       if (entry?.kind !== 'command') continue;
       const machine = this.#machine;
+      this.#beforeApply?.(entry.index);
       const result =
         machine.applyInSteps === undefined
           ? machine.apply(entry.command)

@@ -64,6 +64,8 @@ export interface ReplicaOptions<Command, Query, Result> {
    * attempt, which the sender retries until its deadline. Default: the command is appended unchanged.
    */
   readonly beforeAppend?: (command: Command) => Command | null;
+  /** Called with the log index of each command, just before the machine applies it. */
+  readonly beforeApply?: (index: LogIndex) => void;
   /**
    * Called when a snapshot is due and the machine has applied everything up to `index`. Return false to skip the
    * snapshot; the log is then not compacted until the next one is due. Default: always true.
@@ -127,6 +129,7 @@ const kinds: OptionKinds<ReplicaOptions<never, never, never>> = {
   gather: 'function',
   beforeSend: 'function',
   beforeAppend: 'function',
+  beforeApply: 'function',
   wantsSnapshot: 'function',
   onSnapshotError: 'function',
   isHeld: 'function',

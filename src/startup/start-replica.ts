@@ -10,7 +10,7 @@
 
 import type { Guard } from '../identity/index.ts';
 import type { StoredLog } from '../persistence/log-store.ts';
-import { withLoadMethods } from '../persistence/with-load-methods.ts';
+import { withLoadStep } from '../persistence/with-load-methods.ts';
 import { asNodeId, membershipOf } from '../raft/index.ts';
 import {
   joinObservers,
@@ -87,26 +87,15 @@ export async function startReplica<Command, Query, Result>(
     });
     onConnected?.(connection);
   };
-  const { loadLog } = store;
   replica = await Replica.start<Command, Query, Result>({
     ...rest,
     ...(guard && { isHeld: guard.isHeld }),
     id: asNodeId(node),
     membership: membershipOf(first.map(asNodeId)),
     observer: joinObservers(guard?.observer ?? {}, observer),
-    store: withLoadMethods(store, {
-      async load() {
-        const stored = await store.load();
-        await join({ ...stored, snapshot: stored.snapshot?.meta ?? null });
-        return stored;
-      },
-      ...(loadLog && {
-        async loadLog() {
-          const log = await loadLog.call(store);
-          await join(log);
-          return log;
-        },
-      }),
+    store: withLoadStep(store, async (log) => {
+      await join(log);
+      return log;
     }),
     transport: {
       send(message) {

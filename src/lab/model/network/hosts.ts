@@ -66,25 +66,31 @@ export class Hosts {
   ): HostNetwork {
     const addresses = new Map(initialAddresses);
     const outgoing = new Map<string, Connection>();
+    /** One meter for each link. As in `TcpNetwork`, a link ends when its peer is removed or the network is closed. */
     const meters = new Map<string, LinkMeter>();
     let host: Host | null = null;
-    const dial = (peer: string): void => afterLookup(peer, () => connect(peer));
-    const connect = (peer: string): void => {
-      const [dialer, at] = [host, addresses.get(peer)];
-      if (dialer === null || at === undefined) return;
+    const addLink = (peer: string): void => {
+      if (host === null) return;
+      const dialer = host;
       const { clock } = dialer.place;
+      const meter = new LinkMeter(clock);
+      const dial = (): void => afterLookup(peer, connect);
       const reconnect = (retryMs: number): void =>
-        void clock.after(retryMs * (1 - nextFraction(this.#random) / 2), () => dial(peer));
-      const meter = meters.get(peer) ?? new LinkMeter(clock);
+        void clock.after(retryMs * (1 - nextFraction(this.#random) / 2), dial);
+      const connect = (): void => {
+        const at = addresses.get(peer);
+        if (at === undefined || meters.get(peer) !== meter) return;
+        outgoing.set(peer, this.#connect({ dialer, to: peer, address: at, meter, reconnect }));
+      };
       meters.set(peer, meter);
-      outgoing.set(peer, this.#connect({ dialer, to: peer, address: at, meter, reconnect }));
+      dial();
     };
     const open: Network['open'] = async (place) => {
       const peers = (): string[] => [...addresses.keys()].filter((peer) => peer !== place.id);
       host = { address, place, options, addresses, meters, connections: new Set() };
       this.#hosts.set(address, host);
       place.gate?.begin();
-      peers().forEach(dial);
+      peers().forEach(addLink);
       return {
         get peers() {
           return peers();
@@ -98,6 +104,7 @@ export class Hosts {
         close: async () => {
           if (this.#hosts.get(address) === host) this.removeHost(address, false);
           host = null;
+          meters.clear();
         },
       };
     };
@@ -107,7 +114,7 @@ export class Hosts {
       addNode(node, at) {
         if (addresses.has(node)) return;
         addresses.set(node, at);
-        dial(node);
+        addLink(node);
         host?.place.added(node);
       },
       moveNode: (node, at) => void (addresses.has(node) && addresses.set(node, at)),

@@ -336,12 +336,17 @@ export class Guard implements Gate {
   #reconcile(isTick = false): void {
     if (!this.#isRunning) return;
     const { tracker, saver } = this.#loadedComponents;
-    const handshakes = this.#checkpoints.handshakes();
+    let handshakes = this.#checkpoints.handshakes();
     const dialed = this.#checkpoints.handshakes(true);
     const { hasTriedAll } = this.#checkpoints;
     const hasWaited = this.#hasStartupDelayPassed(isTick);
     const core = this.#core;
+    const hadCluster = this.cluster !== null;
     tracker.advance({ handshakes, dialed, core, hasTriedAll, hasWaited }, saver.saved);
+    if (!hadCluster && this.cluster !== null) {
+      this.#rejectOtherClusters();
+      handshakes = this.#checkpoints.handshakes();
+    }
     if (tracker.isNotifyingRemovedMember) this.#reconcileAfter(removalPollMs);
     const isUrgent = !isTick && urgentPart(tracker.state) !== urgentPart(saver.saved);
     if (isTick || (isUrgent && !this.#hasSaveFailed)) saver.save(tracker.state);
@@ -352,6 +357,22 @@ export class Guard implements Gate {
     const { stateWithoutBackup } = tracker;
     if (stateWithoutBackup !== null && this.#replica !== null)
       this.#options.discardBackup?.(stateWithoutBackup);
+  }
+
+  /**
+   * Checks the open connections against the cluster that this node has just joined. Until then it accepted members of
+   * any cluster, and it must not bind a name to the directory of such a peer.
+   */
+  #rejectOtherClusters(): void {
+    const { tracker } = this.#loadedComponents;
+    for (const checkpoint of this.#checkpoints) {
+      const { peer, peerHandshake, connection } = checkpoint;
+      if (peerHandshake === undefined) continue;
+      const refusal = tracker.clusterMismatch(peer, peerHandshake);
+      if (refusal === null) continue;
+      this.#checkpoints.delete(checkpoint);
+      connection.refuse(refusal);
+    }
   }
 
   #updateCheckpoints(isTick: boolean): void {

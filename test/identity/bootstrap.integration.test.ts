@@ -119,6 +119,26 @@ test('a node without data does not join a cluster that dials it, unless the node
   assert.equal(clusterIdOf(a3), undefined);
 });
 
+test('a node that joins a cluster rejects the members of another cluster that connected while it had no data', async () => {
+  const scenario = new Scenario();
+  const [a1, a2, a3, a4, a5] = scenario.createFiveHosts('a');
+  const b = scenario.createFiveHosts('b');
+  await scenario.start(a1, a2, a3, ...b);
+  scenario.hosts.partition([a4.address]);
+  await scenario.start(a4);
+  const refusals: string[] = [];
+  const refuse = (reason: string): void => void refusals.push(reason);
+  a4.process?.guard
+    .watch('n5', { ...connection, isOutgoing: false, refuse })
+    .hear(handshakeOf(b[4]));
+  scenario.hosts.partition([]);
+  await scenario.clock.advance(10_000);
+  assert.equal(admissionStatusOf(a4), 'admitted');
+  await scenario.start(a5);
+  assert.equal(admissionStatusOf(a5), 'admitted');
+  assert.match(refusals.join(), new RegExp(`^n5 belongs to the cluster ${clusterIdOf(b[4])}`));
+});
+
 test('the only initial member of a grown cluster does not bootstrap a second cluster after it is wiped', async () => {
   const scenario = new Scenario();
   const machines = scenario.createThreeHosts();

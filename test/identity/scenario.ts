@@ -23,8 +23,8 @@ export class Scenario implements World {
     return createSite(this, name, 3) as [Machine, Machine, Machine];
   }
 
-  createFiveHosts(): [Machine, Machine, Machine, Machine, Machine] {
-    return createSite(this, 'a', 5) as [Machine, Machine, Machine, Machine, Machine];
+  createFiveHosts(name = 'a'): [Machine, Machine, Machine, Machine, Machine] {
+    return createSite(this, name, 5) as [Machine, Machine, Machine, Machine, Machine];
   }
 
   /** Creates three simulated hosts that have bootstrapped a cluster and written the value `first-<name>`. */

@@ -204,7 +204,8 @@ export class IdentityTracker {
   recordHandshake(peer: string, handshake: Handshake | null, core: RaftView | null): string | null {
     const { cluster } = this.state;
     if (cluster === null) this.#joiner.recordHandshake(peer, handshake);
-    else if (handshake?.cluster) this.#setCluster(mergeRecords(cluster, handshake.cluster));
+    else if (handshake?.cluster)
+      this.#setCluster(mergeRecords(cluster, handshake.cluster, this.#directory));
     this.#clearOwnMark(core);
     return handshake?.mayRejoin === false ? handshake.loss : null;
   }

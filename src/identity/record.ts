@@ -84,9 +84,16 @@ const progressOf = ({ generation, directory, isAdmitted }: Binding): number =>
 /**
  * Merges two bindings of the same member name. If two directories claim the name, each member keeps the claim that it
  * saw first, so at most one claim can reach a majority.
+ *
+ * Possibly neither claim does, and only removing the member resolves that. A claimant therefore prefers the competing
+ * claim to its own, so that it reports data loss instead of waiting forever.
+ *
+ * @param ownDirectory the ID of this node's directory, if this node may be a claimant
  */
-export function mergeBinding(local: Binding, other: Binding): Binding {
-  const further = progressOf(other) > progressOf(local) ? other : local;
+export function mergeBinding(local: Binding, other: Binding, ownDirectory?: string): Binding {
+  const isOwnClaim = local.directory === ownDirectory && !local.isAdmitted;
+  const [preferred, second] = isOwnClaim ? [other, local] : [local, other];
+  const further = progressOf(second) > progressOf(preferred) ? second : preferred;
   if (!isSameClaim(local, other)) return further;
   return {
     ...further,
@@ -95,11 +102,18 @@ export function mergeBinding(local: Binding, other: Binding): Binding {
   };
 }
 
-export function withBindings(record: ClusterRecord, updates: readonly Binding[]): ClusterRecord {
+export function withBindings(
+  record: ClusterRecord,
+  updates: readonly Binding[],
+  ownDirectory?: string,
+): ClusterRecord {
   const merged = new Map(record.bindings.map((binding) => [binding.node, binding]));
   for (const binding of updates) {
     const local = merged.get(binding.node);
-    merged.set(binding.node, local === undefined ? binding : mergeBinding(local, binding));
+    merged.set(
+      binding.node,
+      local === undefined ? binding : mergeBinding(local, binding, ownDirectory),
+    );
   }
   const all = [...merged.values()].sort((a, b) => (a.node < b.node ? -1 : 1));
   const oldest = all
@@ -110,8 +124,13 @@ export function withBindings(record: ClusterRecord, updates: readonly Binding[])
 }
 
 /** Merges two records of the same cluster. */
-export function mergeRecords(local: ClusterRecord, other: ClusterRecord): ClusterRecord {
-  return { ...withBindings(local, other.bindings), terms: mergeTerms(local.terms, other.terms) };
+export function mergeRecords(
+  local: ClusterRecord,
+  other: ClusterRecord,
+  ownDirectory?: string,
+): ClusterRecord {
+  const terms = mergeTerms(local.terms, other.terms);
+  return { ...withBindings(local, other.bindings, ownDirectory), terms };
 }
 
 /** Overwrites a node's high-water mark, even with an earlier position. */

@@ -111,7 +111,8 @@ export function emptyDirectoryLossReason(
     const known = clusters
       .filter((cluster) => cluster.id === id)
       .flatMap((cluster): Binding | [] => bindingOf(cluster, self.node) ?? []);
-    const holder = known.length === 0 ? null : known.reduce(mergeBinding).directory;
+    if (known.length === 0) return false;
+    const holder = known.reduce((a, b) => mergeBinding(a, b, self.directory)).directory;
     return holder !== null && holder !== self.directory;
   };
   const [first] = clusters;

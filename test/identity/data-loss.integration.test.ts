@@ -3,6 +3,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { bindingOf } from '../../src/identity/index.ts';
+import type { Machine } from '../../src/lab/simulate/identity/site.ts';
 import { admissionStatusOf, byRole, clusterIdOf, Scenario, votersAt, wipe } from './scenario.ts';
 
 test('a wiped member that starts first cannot cause the loss of an acknowledged write', async () => {
@@ -146,6 +147,57 @@ for (const loss of ['wiped', 'rolled back']) {
     assert.equal(await scenario.read(member), 'first-a x');
   });
 }
+
+/**
+ * Starts a node on its current disk while only `first` is reachable, and then on `disk` while only `second` is. Each of
+ * the two records a different directory under the node's name, so neither directory can reach a majority.
+ */
+async function splitClaims(
+  scenario: Scenario,
+  [first, second, node]: readonly [Machine, Machine, Machine],
+  disk: Machine['disk'],
+): Promise<void> {
+  scenario.hosts.partition([second.address]);
+  await scenario.start(node);
+  scenario.stop(node);
+  node.disk = disk;
+  scenario.hosts.partition([first.address]);
+  await scenario.start(node);
+  scenario.hosts.partition([]);
+  await scenario.clock.advance(20_000);
+}
+
+test('a node that is wiped during its admission reports the loss and rejoins, if the voters have recorded different directories for it', async () => {
+  const scenario = new Scenario();
+  const machines = scenario.createThreeHosts();
+  const [n1, n2, n3] = machines;
+  await scenario.start(n1, n2);
+  assert.ok(await scenario.write(n1, 'x'));
+  await splitClaims(scenario, machines, n3.newDisk());
+  assert.match(admissionStatusOf(n3), /has been a member of the cluster .* directory is empty/);
+  scenario.stop(n3);
+  n3.mayRejoin = true;
+  await scenario.start(n3);
+  await scenario.clock.advance(10_000);
+  scenario.stop(n1);
+  assert.equal(await scenario.read(n3), 'x');
+});
+
+test('a node that returns to its previous directory during its admission rejoins, if the voters have recorded different directories for it', async () => {
+  const scenario = new Scenario();
+  const machines = await scenario.cluster();
+  const [leader, other, member] = byRole(machines);
+  const previous = member.disk;
+  wipe(member);
+  await scenario.changeVoters(machines, [leader, other]);
+  await scenario.changeVoters(machines, [leader, other], [member]);
+  await scenario.clock.advance(1000);
+  member.mayRejoin = true;
+  await splitClaims(scenario, [leader, other, member], previous);
+  assert.equal(admissionStatusOf(member), 'admitted');
+  scenario.stop(leader);
+  assert.equal(await scenario.read(member), 'first-a');
+});
 
 test("a member's previous incarnation is rejected if it returns after being replaced", async () => {
   const scenario = new Scenario();

@@ -70,11 +70,16 @@ export class Scenario implements World {
     return outcome.kind === 'done' ? outcome.result : null;
   }
 
-  /** Changes the voters through whichever of these hosts is the leader. */
-  async changeVoters(machines: readonly Machine[], voters: readonly Machine[]): Promise<void> {
+  /** Changes the membership through whichever of these hosts is the leader. */
+  async changeVoters(
+    machines: readonly Machine[],
+    voters: readonly Machine[],
+    learners: readonly Machine[] = [],
+  ): Promise<void> {
+    const idOf = ({ node }: Machine) => asNodeId(node);
     const leader = leaderOf(machines).process?.replica;
     const outcome = await this.#advanceUntilSettled(
-      leader?.changeMembership(voters.map(({ node }) => asNodeId(node))),
+      leader?.changeMembership(voters.map(idOf), learners.map(idOf)),
     );
     assert.deepEqual(outcome, { kind: 'done' });
     await this.clock.advance(50);

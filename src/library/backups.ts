@@ -1,12 +1,12 @@
 /** Takes backups of a running node, without blocking its commands. */
 
 import { resolve } from 'node:path';
+import { OpenParts, SnapshotAbortedError } from '../machine/snapshot-parts.ts';
 import type { Outcome } from '../replica/index.ts';
 import { chunkBytes } from './backup-format.ts';
 import { writeBackup } from './backup-writing.ts';
 import type { CurrentReplica } from './current-replica.ts';
 import type { Host } from './host.ts';
-import { StateReplacedError } from './text-machine.ts';
 import type { TimeLimits } from './time-limits.ts';
 
 export interface BackupsOptions<Query> {
@@ -49,23 +49,30 @@ export class Backups<Query> {
   async #write(path: string, { timeoutMs, limitMs }: TimeLimits): Promise<Outcome<unknown>> {
     const { host, replica, machineVersion, cluster, appliedIndex } = this.#options;
     for (;;) {
-      let parts: Iterable<Uint8Array> = [];
+      let parts = new OpenParts([]);
       let index = 0;
+      let isAnswered = false;
+      // The read may be retried, and it may reach the machine after its timeout.
       const take = (taken: Iterable<Uint8Array>): void => {
-        parts = taken;
+        if (isAnswered) return void new OpenParts(taken).return();
+        parts.return();
+        parts = new OpenParts(taken);
         index = appliedIndex();
       };
       const request = { take, failure: null as { readonly error: unknown } | null };
-      const outcome = await replica.submit({ kind: 'query', query: request }, timeoutMs, limitMs);
-      if (request.failure !== null) throw request.failure.error;
-      if (outcome.kind !== 'done') return outcome;
-      const header = { machineVersion, index: Math.max(index, outcome.index), cluster };
       try {
+        const outcome = await replica.submit({ kind: 'query', query: request }, timeoutMs, limitMs);
+        isAnswered = true;
+        if (request.failure !== null) throw request.failure.error;
+        if (outcome.kind !== 'done') return outcome;
+        const header = { machineVersion, index: Math.max(index, outcome.index), cluster };
         await writeBackup(host, path, header, this.#whileRunning(parts));
         return outcome;
       } catch (error) {
         if (error instanceof BackupStoppedError) return { kind: 'refused', reason: 'stopped' };
-        if (!(error instanceof StateReplacedError)) throw error;
+        if (!(error instanceof SnapshotAbortedError)) throw error;
+      } finally {
+        parts.return();
       }
     }
   }

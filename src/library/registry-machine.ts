@@ -6,6 +6,7 @@
 import type { Assembler, MachineFiles, StateMachine } from '../machine/machine.ts';
 import {
   headerAssembler,
+  type OpenParts,
   restoreAssembler,
   snapshotPartsAfter,
 } from '../machine/snapshot-parts.ts';
@@ -170,7 +171,7 @@ export class RegistryMachine<Query>
     return Buffer.concat([...this.snapshotParts()]);
   }
 
-  snapshotParts(): Iterable<Uint8Array> {
+  snapshotParts(): OpenParts {
     const { version, machine, check } = this.#options;
     // A snapshot would make a wrong state permanent, and could be sent to other nodes.
     if (check.wrongState) throw new Error("this node's state is wrong");

@@ -154,11 +154,11 @@ async function writeFirstSnapshot(
   );
   const membership = { index: asLogIndex(0), membership: membershipOf(nodes.map(asNodeId)) };
   const snapshot: SnapshotMeta = { index: firstIndex, term, membership };
+  const parts = registry.snapshotParts();
   await awaitCallback((done) => {
-    const parts = registry.snapshotParts();
     if (store.saveSnapshotParts !== undefined) store.saveSnapshotParts(snapshot, parts, done);
     else store.saveSnapshot(snapshot, Buffer.concat([...parts]), done);
-  });
+  }).finally(() => parts.return());
   return persistTerm(store, { ...log, snapshot, entries: [entry] });
 }
 

@@ -7,6 +7,7 @@ import { messageOf } from '../common/message-of.ts';
 import { isError } from '../common/realm.ts';
 import { EncodedSnapshots } from '../machine/encoded-snapshots.ts';
 import type { Assembler, MachineFiles, StateMachine } from '../machine/machine.ts';
+import { OpenParts } from '../machine/snapshot-parts.ts';
 import type { Formats } from './formats.ts';
 import { isInternalCommand } from './internal-commands.ts';
 import { asText, bytesOf, errorText, previewText, type Text, versionOf } from './text.ts';
@@ -16,12 +17,9 @@ export type QueryRequest<Query> = {
   failure: { readonly error: unknown } | null;
 } & (
   | { readonly query: Query }
-  /** Requests a snapshot for a backup. Its parts can be read later, while further commands are applied. */
+  /** Requests a snapshot for a backup. Its parts can be read while further commands are applied, until a restore. */
   | { readonly take: (parts: Iterable<Uint8Array>) => void }
 );
-
-/** Thrown while iterating over snapshot parts if a restore has replaced the state in the meantime. */
-export class StateReplacedError extends Error {}
 
 const emptyResult = asText(new Uint8Array(0));
 
@@ -39,8 +37,8 @@ export class TextMachine<Command, Query, Result, Snapshot> implements AnyTextMac
   readonly #formats: Formats<Command, Result, Snapshot>;
   readonly #snapshots: EncodedSnapshots<Command, Query, Result, Snapshot>;
   readonly #hasVersion: boolean;
-  /** Incremented whenever a snapshot replaces the state. */
-  #generation = 0;
+  /** The snapshots that backups may still be reading. A restore first closes them, because it discards their state. */
+  #backups: OpenParts[] = [];
   readonly #onApplied: ((command: Text, result: Text) => void) | null;
   readonly prepare?: (commands: readonly Text[]) => Promise<void> | null;
   readonly prepareQuery?: (request: QueryRequest<Query>) => Promise<void> | null;
@@ -127,22 +125,13 @@ export class TextMachine<Command, Query, Result, Snapshot> implements AnyTextMac
           'a backup cannot include the files of a machine: copy a snapshot of them instead',
         );
       }
-      request.take(this.#untilReplaced(this.snapshotParts(), this.#generation));
+      const parts = new OpenParts(this.snapshotParts());
+      this.#backups = [...this.#backups.filter(({ isOpen }) => isOpen), parts];
+      request.take(parts);
       return emptyResult;
     } catch (error) {
       request.failure = { error };
       return emptyResult;
-    }
-  }
-
-  *#untilReplaced(parts: Iterable<Uint8Array>, generation: number): Iterable<Uint8Array> {
-    const iterator = parts[Symbol.iterator]();
-    for (;;) {
-      // Abort after a restore, because the state machine may have discarded the state that the iterator reads.
-      if (this.#generation !== generation) throw new StateReplacedError();
-      const next = iterator.next();
-      if (next.done === true) return;
-      yield next.value;
     }
   }
 
@@ -160,12 +149,12 @@ export class TextMachine<Command, Query, Result, Snapshot> implements AnyTextMac
   }
 
   restore(snapshot: Uint8Array): void {
-    this.#generation++;
+    for (const parts of this.#backups) parts.return();
     this.#snapshots.restore(snapshot);
   }
 
   restoreParts(bytes: number): Assembler<Uint8Array, void> {
-    this.#generation++;
+    for (const parts of this.#backups) parts.return();
     return this.#snapshots.restoreParts(bytes);
   }
 }

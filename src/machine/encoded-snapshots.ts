@@ -1,7 +1,7 @@
 /** Wraps a state machine to serialize its snapshots, because log stores and transports handle only bytes. */
 
 import type { Assembler, MachineFiles, StateMachine } from './machine.ts';
-import { bufferingAssembler, primeIterable } from './snapshot-parts.ts';
+import { bufferingAssembler, OpenParts } from './snapshot-parts.ts';
 
 /** Converts a machine's snapshots to bytes and back. */
 export interface SnapshotFormat<Snapshot> {
@@ -61,7 +61,7 @@ export class EncodedSnapshots<Command, Query, Result, Snapshot>
   snapshotParts(): Iterable<Uint8Array> {
     const format = this.#format;
     const parts = format.isDivisible === true ? this.#machine.snapshotParts?.() : undefined;
-    if (parts !== undefined) return encodeEach(primeIterable(parts), format);
+    if (parts !== undefined) return new OpenParts(encodeEach(parts, format));
     const snapshot = this.#machine.snapshot();
     return format.encodeParts?.(snapshot) ?? [format.encode(snapshot)];
   }

@@ -6,22 +6,65 @@ import type { Assembler, StateMachine } from './machine.ts';
 export function snapshotPartsAfter(
   first: Uint8Array,
   machine: StateMachine<never, never, unknown, Uint8Array>,
-): Iterable<Uint8Array> {
-  return prepend(first, machine.snapshotParts?.() ?? [machine.snapshot()]);
+): OpenParts {
+  return new OpenParts(machine.snapshotParts?.() ?? [machine.snapshot()], [first]);
 }
 
-function* prepend(first: Uint8Array, rest: Iterable<Uint8Array>): Iterable<Uint8Array> {
-  yield first;
-  yield* rest;
-}
+/** Thrown by `OpenParts.next` after `return`, so that a truncated snapshot is never mistaken for a complete one. */
+export class SnapshotAbortedError extends Error {}
 
-/** Produces the first chunk eagerly, because a generator captures the machine's state only when it first runs. */
-export function primeIterable<Part>(parts: Iterable<Part>): Iterable<Part> {
-  const iterator = parts[Symbol.iterator]();
-  const first = iterator.next();
-  return (function* () {
-    for (let next = first; next.done !== true; next = iterator.next()) yield next.value;
-  })();
+/**
+ * An iteration over the chunks of a snapshot. It starts at once, because a generator captures the machine's state only
+ * when it first runs. The source may then hold a resource such as a cursor, so the owner must either read all chunks
+ * or call `return`. Unlike a wrapping generator, this class forwards `return` even if no chunk has been read.
+ */
+export class OpenParts implements IterableIterator<Uint8Array> {
+  readonly #source: Iterator<Uint8Array>;
+  /** The chunks that have been produced, but not read. */
+  readonly #buffered: Uint8Array[];
+  #state: 'open' | 'exhausted' | 'aborted' = 'open';
+
+  /** @param header chunks that precede those of `parts` */
+  constructor(parts: Iterable<Uint8Array>, header: readonly Uint8Array[] = []) {
+    this.#source = parts[Symbol.iterator]();
+    const first = this.#pull();
+    this.#buffered = first.done === true ? [...header] : [...header, first.value];
+  }
+
+  /** Whether the source has neither ended nor been closed. */
+  get isOpen(): boolean {
+    return this.#state === 'open';
+  }
+
+  [Symbol.iterator](): this {
+    return this;
+  }
+
+  next(): IteratorResult<Uint8Array> {
+    if (this.#state === 'aborted') throw new SnapshotAbortedError('the snapshot was aborted');
+    const value = this.#buffered.shift();
+    return value === undefined ? this.#pull() : { done: false, value };
+  }
+
+  #pull(): IteratorResult<Uint8Array> {
+    if (!this.isOpen) return { done: true, value: undefined };
+    const next = this.#source.next();
+    if (next.done === true) this.#state = 'exhausted';
+    return next;
+  }
+
+  /** Closes the source if it is still open. Never throws. */
+  return(): IteratorResult<Uint8Array> {
+    const { isOpen } = this;
+    this.#state = 'aborted';
+    this.#buffered.length = 0;
+    try {
+      if (isOpen) this.#source.return?.();
+    } catch {
+      // As in `for...of`, a failed cleanup must not replace the error that has ended the iteration.
+    }
+    return { done: true, value: undefined };
+  }
 }
 
 /**

@@ -218,7 +218,7 @@ export class Applier<Command, Query, Result> {
     };
     this.#store.saveSnapshotParts?.(task.meta, allParts.call(this), (failure) => {
       if (this.#snapshotTask !== task) return;
-      this.#snapshotTask = null;
+      this.#closeSnapshot();
       this.#finishSnapshot(task, bytes, failure);
     });
   }
@@ -245,7 +245,7 @@ export class Applier<Command, Query, Result> {
     try {
       return this.#nextPart(task);
     } catch (cause) {
-      this.#snapshotTask = null;
+      this.#closeSnapshot();
       task.done(new Error('the state machine failed to produce a snapshot', { cause }));
       return null;
     }
@@ -267,7 +267,7 @@ export class Applier<Command, Query, Result> {
       this.#clock.after(0, () => this.#try(() => this.#takePart(task)));
       return;
     }
-    this.#snapshotTask = null;
+    this.#closeSnapshot();
     const data = Buffer.concat(bufferedParts);
     this.#store.saveSnapshot(meta, data, (failure) =>
       this.#finishSnapshot(task, data.length, failure),
@@ -277,8 +277,19 @@ export class Applier<Command, Query, Result> {
   /** Aborts the snapshot in progress, because a newer one has been received. */
   #abortSnapshot(): void {
     const task = this.#snapshotTask;
-    this.#snapshotTask = null;
+    this.#closeSnapshot();
     task?.done(new Error('a newer snapshot was received'));
+  }
+
+  /** Ends the snapshot in progress, and closes the machine's iterator if it has not been read to its end. */
+  #closeSnapshot(): void {
+    const task = this.#snapshotTask;
+    this.#snapshotTask = null;
+    try {
+      task?.parts.return?.();
+    } catch {
+      // The snapshot is discarded, so a failed cleanup must not prevent a stop or a restore.
+    }
   }
 
   /** Restores a snapshot from the store. `done` gets false when the store cannot read it. */
@@ -331,7 +342,7 @@ export class Applier<Command, Query, Result> {
   /** Stops using the state machine. Store reads that complete after this call are ignored. */
   stop(): void {
     this.#isStopped = true;
-    this.#snapshotTask = null;
+    this.#closeSnapshot();
   }
 
   #run(action: () => void): void {

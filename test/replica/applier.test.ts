@@ -171,3 +171,34 @@ test('Applier reports a snapshot read error only after the work queued before th
   await clock.advance(100);
   assert.match(String(failures), /EIO/);
 });
+
+for (const ending of ['restore', 'stop'] as const) {
+  test(`Applier.${ending} closes the iterator of a snapshot in progress, even if closing throws`, async () => {
+    const seen: string[] = [];
+    const parts: IterableIterator<Uint8Array> = {
+      [Symbol.iterator]: () => parts,
+      next: () => ({ done: false, value: new Uint8Array(1) }),
+      return() {
+        seen.push('closed');
+        throw new Error('the cursor cannot be closed');
+      },
+    };
+    const machine: SteppingMachine<string, string, string, Uint8Array> = {
+      apply: (command) => command,
+      query: (query) => query,
+      snapshot: () => assert.fail('snapshot was called instead of snapshotParts'),
+      snapshotParts: () => parts,
+      restore: () => void seen.push('restored'),
+    };
+    const store = new MemoryStore<string>();
+    store.readSnapshot = (_index, _offset, _maxBytes, done) =>
+      done({ data: new Uint8Array(0), isLast: true });
+    const clock = new VirtualClock();
+    const applier = new Applier({ machine, store, clock }, (error) => assert.fail(String(error)));
+    applier.takeSnapshot(metaAt(7), () => {});
+    if (ending === 'stop') applier.stop();
+    else applier.restore(metaAt(9), () => {});
+    await clock.advance(100);
+    assert.deepEqual(seen, ending === 'stop' ? ['closed'] : ['closed', 'restored']);
+  });
+}

@@ -140,7 +140,7 @@ export const staleState: readonly SeededBug[] = [
     title: 'a snapshot is saved after its replica has stopped',
     note: 'The next incarnation of the node may already be using the store.',
     file: 'replica/applier.ts',
-    find: '    this.#isStopped = true;\n    this.#snapshotTask = null;\n',
+    find: '    this.#isStopped = true;\n    this.#closeSnapshot();\n',
     replace: '    this.#isStopped = true;\n',
     caughtBy: {
       stories: staleStateTest(

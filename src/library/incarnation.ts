@@ -174,7 +174,7 @@ export class Incarnation<Query> {
       guard,
       seed,
       clock,
-      settings: { ...settingsWithin(network, node.settings), leaseReads },
+      settings: { ...settingsWithin(network, node.settings), leaseReads, staggerSnapshots: true },
       machine: registry,
       sizeOf: textBytes,
       shedsLoad: true,

@@ -42,6 +42,11 @@ export interface Settings {
   /** A snapshot is due when this many bytes of entries were applied since the last one. */
   readonly snapshotBytes: number;
   /**
+   * Whether snapshots may be due earlier than that, at a different index on each voter. Otherwise all nodes take them
+   * at the same time, which stalls the cluster if a snapshot blocks a node. Default: false.
+   */
+  readonly staggerSnapshots?: boolean;
+  /**
    * The number of entries kept before a snapshot's end, for followers that are a little behind.
    * Fewer are kept if their total size would exceed `trailingBytes`.
    */
@@ -125,7 +130,7 @@ export function settingsForSize(settings: Settings, size: number): Settings {
 /** @throws InvariantViolation naming the first invalid setting. */
 export function checkSettings(settings: Settings): void {
   const { electionTimeoutTicks, priority, trailingEntries, quietTicks, ...others } = settings;
-  const { leaseReads, promptCommits = false, ...numbers } = others;
+  const { leaseReads, promptCommits = false, staggerSnapshots = false, ...numbers } = others;
   const { min, max } = electionTimeoutTicks;
   for (const [name, value] of Object.entries({ priority, trailingEntries, quietTicks })) {
     assert(
@@ -133,7 +138,7 @@ export function checkSettings(settings: Settings): void {
       `${name} must be a non-negative integer: ${value}`,
     );
   }
-  for (const [name, value] of Object.entries({ leaseReads, promptCommits })) {
+  for (const [name, value] of Object.entries({ leaseReads, promptCommits, staggerSnapshots })) {
     assert(typeof value === 'boolean', `${name} must be true or false: ${value}`);
   }
   for (const [name, value] of Object.entries({ min, max, ...numbers })) {

@@ -27,7 +27,7 @@ import {
 } from './durability.ts';
 import { isSecondLeader, verifyTo } from './follower.ts';
 import { compactTo, termAt, trailingBaseIndex } from './log.ts';
-import { forgetMembershipsBefore, membershipAt } from './membership.ts';
+import { forgetMembershipsBefore, membershipAt, membershipInEffect } from './membership.ts';
 import type { SnapshotRequest, SnapshotResponse, SnapshotResult } from './messages.ts';
 import { drop, send } from './outbox.ts';
 import {
@@ -87,6 +87,27 @@ function isSnapshotDue(
   );
 }
 
+/**
+ * Whether `staggerSnapshots` makes a snapshot due early. Each voter has a phase from 0 to 1, by the order of the IDs.
+ *
+ * If `snapshotEntries` is the nearer threshold, a snapshot is due at fixed indices, which restarts and received
+ * snapshots do not shift. For three voters and 300 entries, they are 300, 600, ...; 200, 500, ...; and 100, 400, ...
+ * Bytes have no such shared position, so each voter uses a different share of `snapshotBytes`, from 71% to 100%. The
+ * ratios of the shares are irrational, so that no two voters coincide periodically.
+ */
+function isStaggeredSnapshotDue(state: RaftState<unknown>): boolean {
+  const { id, settings, snapshots, applyingIndex } = state;
+  if (settings.staggerSnapshots !== true) return false;
+  const { voters } = membershipInEffect(state);
+  const phase = voters.filter((voter) => voter < id).length / voters.length;
+  const entriesShare = (applyingIndex - snapshots.askedIndex) / settings.snapshotEntries;
+  const bytesShare = snapshots.bytesSince / settings.snapshotBytes;
+  if (bytesShare > entriesShare) return bytesShare >= Math.SQRT1_2 ** phase;
+  const intervalOf = (index: number): number =>
+    Math.floor(index / settings.snapshotEntries + phase);
+  return intervalOf(applyingIndex) > intervalOf(snapshots.askedIndex);
+}
+
 /** Forces a snapshot by raising the count of applied bytes to the snapshot threshold. */
 export function markSnapshotDue(
   { snapshots, settings }: RaftState<unknown>,
@@ -101,7 +122,8 @@ export function takeSnapshot(
   state: RaftState<unknown>,
 ): Extract<Effect<unknown>, { kind: 'takeSnapshot' }> | null {
   const { snapshots, applyingIndex } = state;
-  if (!isSnapshotDue(state, 1)) return null;
+  const isStaggered = isStaggeredSnapshotDue(state);
+  if (!isStaggered && !isSnapshotDue(state, 1)) return null;
   if (applyingIndex <= (snapshots.latest?.index ?? 0)) return null;
   if (isSendingSnapshot(state) && !isSnapshotDue(state, thresholdFactorWhileSending)) return null;
   if (snapshots.taking !== null || snapshots.installing !== null) return null;
@@ -111,9 +133,9 @@ export function takeSnapshot(
   assert(term !== null, 'the applying index must be within the log');
   const snapshot = { index: applyingIndex, term, membership: membershipAt(state, applyingIndex) };
   snapshots.taking = snapshot;
-  // Reset the count of applied entries only if it has reached `snapshotEntries`. If only `snapshotBytes` was reached
-  // and this snapshot fails, the entry count can then still trigger another attempt.
-  if (applyingIndex - snapshots.askedIndex >= state.settings.snapshotEntries) {
+  // Keep the count of applied entries if only `snapshotBytes` was reached. If this snapshot fails, the entry count can
+  // then still trigger another attempt.
+  if (isStaggered || applyingIndex - snapshots.askedIndex >= state.settings.snapshotEntries) {
     snapshots.askedIndex = applyingIndex;
   }
   snapshots.bytesSince = 0;

@@ -229,7 +229,7 @@ export interface Snapshots {
   taking: SnapshotMeta | null;
   /**
    * The baseline for the `snapshotEntries` threshold. It moves to a snapshot's last index when that snapshot is taken
-   * or received, or when this threshold triggers it.
+   * or received, or when this threshold or `staggerSnapshots` triggers it.
    */
   askedIndex: LogIndex;
   /** Size of the entries applied since the last snapshot was requested or received, in bytes. */

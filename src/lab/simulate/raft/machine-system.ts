@@ -1,11 +1,11 @@
 /** Simulates a user-supplied state machine. Each node runs a replica, and clients send requests to their node. */
 
 import { deserialize, serialize } from 'node:v8';
-import { isUint8Array } from '../../../common/realm.ts';
-import { EncodedSnapshots, type SnapshotFormat } from '../../../machine/encoded-snapshots.ts';
+import type { SnapshotFormat } from '../../../machine/encoded-snapshots.ts';
 import type { StateMachine } from '../../../machine/machine.ts';
 import type { SessionCommand } from '../../../machine/session-command.ts';
 import { resultOverheadBytes, SessionMachine } from '../../../machine/sessions.ts';
+import { concatBytes } from '../../../machine/snapshot-parts.ts';
 import { asNodeId, createRandom, membershipOf, nextFraction } from '../../../raft/index.ts';
 import {
   type Operation,
@@ -21,20 +21,26 @@ import type {
   OperationCompletion,
 } from '../../model/workload/numbered-operation.ts';
 import type { Protocol } from '../../model/workload/workload.ts';
+import { effectiveCommands } from './effective-commands.ts';
+import {
+  copyOf,
+  copyOfQuery,
+  IsolatedMachine,
+  type UserMachineOptions,
+} from './isolated-machine.ts';
 import { ObservedMachine } from './observed-machine.ts';
 import { OperationRecord } from './operation-record.ts';
 import { type Plan, settingsOf } from './plan.ts';
+import { checkSnapshotParts } from './snapshot-parts-check.ts';
 import type { Clients, NodeContext, NodeProcess, System } from './system.ts';
 
-export interface MachineSystemOptions<Command, Query, Result, Snapshot> {
-  /** Creates a state machine in its initial state. */
-  readonly createMachine: () => StateMachine<Command, Query, Result, Snapshot>;
+export interface MachineSystemOptions<Command, Query, Result, Snapshot>
+  extends UserMachineOptions<Command, Query, Result, Snapshot> {
   /**
    * Returns a client's next operation. `random` returns numbers from 0 to 1; any other source of randomness makes runs
-   * irreproducible. The result is frozen, because simulated nodes share it, whereas real nodes each have a copy.
+   * irreproducible.
    */
   readonly nextOperation: (random: () => number, client: number) => Operation<Command, Query>;
-  readonly snapshotFormat?: SnapshotFormat<Snapshot>;
   /** The size of a command in bytes. Default: 100. */
   readonly sizeOf?: (command: Command) => number;
 }
@@ -81,9 +87,8 @@ class ReplicaProcess<C, Q, R, S> implements NodeProcess<MachineBody<C, Q, R>> {
   ) {
     this.#context = context;
     const { name, nodes, plan, clock, store, observer, onViolation } = context;
-    const { sizeOf = () => 100, snapshotFormat = defaultSnapshotFormat<S>() } = options;
-    const encoded = new EncodedSnapshots(options.createMachine(), snapshotFormat);
-    this.#machine = withoutNumbers(encoded);
+    const { sizeOf = () => 100 } = options;
+    this.#machine = withoutNumbers(new IsolatedMachine(options));
     void Replica.start<NumberedCommand<C>, Q, R>({
       id: asNodeId(name),
       membership: membershipOf(nodes.map(asNodeId)),
@@ -155,19 +160,34 @@ function createClients<C, Q, R, S>(
   const { seed, nodes, clientsPerNode } = plan;
   const random = createRandom(seed + 3);
   const resultWeight = resultBytes + resultOverheadBytes;
-  const record = new OperationRecord<C, Q, R>(options.createMachine, { ...plan, resultWeight });
+  const limits = { ...plan, resultWeight };
+  const createMachine = (): IsolatedMachine<C, Q, R, S> => new IsolatedMachine(options);
+  const record = new OperationRecord<C, Q, R>(createMachine, limits);
   let count = 0;
-  const next = (client: number): NumberedOperation<C, Q> => ({
-    number: count++,
-    operation: deepFreeze(options.nextOperation(() => nextFraction(random), client)),
-  });
+  const next = (client: number): NumberedOperation<C, Q> => {
+    const drawn = options.nextOperation(() => nextFraction(random), client);
+    // The workload may reuse its objects.
+    const operation: Operation<C, Q> =
+      drawn.kind === 'query'
+        ? { ...drawn, query: copyOfQuery(drawn.query) }
+        : { ...drawn, command: copyOf(drawn.command) };
+    return { number: count++, operation };
+  };
   return {
     concurrency: nodes * clientsPerNode * 2,
     workload: { next, replaceProcess() {} },
     protocol: protocol(),
     history: record,
     probe: () => next(0),
-    check: (committed) => record.check(committed),
+    check(committed) {
+      const history = record.check(committed);
+      if (history.verdict !== 'valid') return history;
+      const effective = effectiveCommands<NumberedCommand<C>>(committed, limits);
+      return checkSnapshotParts(
+        createMachine,
+        effective.map(({ command }) => command.command),
+      );
+    },
   };
 }
 
@@ -195,17 +215,9 @@ function protocol<C, Q, R>(): Protocol<
   };
 }
 
-/** Recursively freezes a value, except for typed arrays, which cannot be frozen. */
-function deepFreeze<T>(value: T): T {
-  if (typeof value !== 'object' || value === null || ArrayBuffer.isView(value)) return value;
-  for (const member of Object.values(value)) deepFreeze(member);
-  return Object.freeze(value);
-}
-
 /** Tags in the first byte of an encoded value. */
 const jsonTag = 0;
 const v8Tag = 1;
-const bytesTag = 2;
 
 /** Encodes a result as JSON if that is lossless, and otherwise with V8's serializer. */
 function defaultResultFormat<Result>(): SnapshotFormat<Result> {
@@ -213,33 +225,12 @@ function defaultResultFormat<Result>(): SnapshotFormat<Result> {
     encode(result) {
       const text = JSON.stringify(result);
       return text !== undefined && isSameValue(JSON.parse(text), result)
-        ? Uint8Array.of(jsonTag, ...new TextEncoder().encode(text))
-        : Uint8Array.of(v8Tag, ...serialize(result));
+        ? concatBytes([Uint8Array.of(jsonTag), new TextEncoder().encode(text)])
+        : concatBytes([Uint8Array.of(v8Tag), serialize(result)]);
     },
     decode(data) {
       const content = data.slice(1);
       if (data[0] === v8Tag) return deserialize(content);
-      return JSON.parse(new TextDecoder().decode(content));
-    },
-  };
-}
-
-/** Stores byte snapshots unchanged. Any other snapshot must be representable as JSON. */
-function defaultSnapshotFormat<Snapshot>(): SnapshotFormat<Snapshot> {
-  return {
-    encode(snapshot) {
-      if (isUint8Array(snapshot)) return Uint8Array.of(bytesTag, ...snapshot);
-      const text = JSON.stringify(snapshot);
-      if (text === undefined || !isSameValue(JSON.parse(text), snapshot)) {
-        throw new TypeError(
-          'snapshotFormat is required for a snapshot that is neither bytes nor a JSON value',
-        );
-      }
-      return Uint8Array.of(jsonTag, ...new TextEncoder().encode(text));
-    },
-    decode(data) {
-      const content = data.slice(1);
-      if (data[0] === bytesTag) return content as Snapshot;
       return JSON.parse(new TextDecoder().decode(content));
     },
   };

@@ -27,8 +27,13 @@ export interface SimulateOptions<Command, Query, Result, Snapshot> extends Simul
   readonly machine?: () => StateMachine<Command, Query, Result, Snapshot>;
   /** Returns a client's next operation. Required if `machine` is set. `random` returns numbers in [0, 1). */
   readonly workload?: (random: () => number, client: number) => Operation<Command, Query>;
-  /** Converts snapshots to bytes. Not needed for bytes, or for values that JSON can represent. */
+  /**
+   * Converts snapshots to bytes, like `formats.snapshot` of `startNode`. Not needed for bytes, or for values that JSON
+   * can represent, except to check the format's `encodeParts`.
+   */
   readonly snapshotFormat?: SnapshotFormat<Snapshot>;
+  /** The version that `apply` gets as its second argument, as with `startNode`. Default: no second argument. */
+  readonly machineVersion?: number;
   /**
    * The faults to inject. By default, they are generated from the seed. `'none'` disables all faults. An object
    * overrides the named faults, and leaves the others to the seed.
@@ -49,6 +54,7 @@ const optionKinds: OptionKinds<SimulateOptions<never, never, never, never>> = {
   machine: 'function',
   workload: 'function',
   snapshotFormat: 'object',
+  machineVersion: 'number',
   faults: 'any',
   plan: 'object',
   ...runKinds,
@@ -68,7 +74,10 @@ export async function simulate<Command, Query, Result, Snapshot>(
     options,
     optionKinds,
   );
-  const { machine, workload, snapshotFormat } = options;
+  const { machine, workload, snapshotFormat, machineVersion } = options;
+  if (machineVersion !== undefined && !(Number.isInteger(machineVersion) && machineVersion > 0)) {
+    throw new TypeError(`machineVersion must be a positive integer: ${machineVersion}`);
+  }
   const plan = planOf(options);
   if (machine === undefined && workload !== undefined)
     throw new TypeError('machine is required when workload is set');
@@ -80,7 +89,8 @@ export async function simulate<Command, Query, Result, Snapshot>(
   const system = machineSystem({
     createMachine: machine,
     nextOperation: workload,
-    ...(snapshotFormat === undefined ? {} : { snapshotFormat }),
+    snapshotFormat,
+    machineVersion,
   });
   return await new Simulation(plan, system, options).run();
 }

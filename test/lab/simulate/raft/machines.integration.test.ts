@@ -163,17 +163,6 @@ test('simulate detects a state machine that throws, and reports its error', asyn
   assert.equal(result.violation, null);
 });
 
-test('simulate detects a state machine that mutates its command', async () => {
-  class CommandMutatingBank extends Bank {
-    override apply(deposit: Deposit): number {
-      Object.assign(deposit, { amount: 0 });
-      return super.apply(deposit);
-    }
-  }
-  const violation = await findViolation(() => new CommandMutatingBank(), 3);
-  assert.match(violation?.detail ?? '', /read only property 'amount'/);
-});
-
 deepTest('explainFailure shrinks a failing run of a custom state machine', async () => {
   class IncompleteSnapshotBank extends Bank {
     override snapshot(): Accounts {

@@ -1,0 +1,113 @@
+/**
+ * Wraps a user's state machine as `startNode` does: it shares no commands, results or snapshots with the log, the
+ * clients or the checks, and `apply` gets the machine version.
+ */
+
+import { isDate, isMap, isSet, isUint8Array } from '../../../common/realm.ts';
+import { EncodedSnapshots, type SnapshotFormat } from '../../../machine/encoded-snapshots.ts';
+import { ExactNumber } from '../../../machine/json.ts';
+import { bytesFormat } from '../../../machine/json-format.ts';
+import { findJsonProblem } from '../../../machine/json-problem.ts';
+import type { Assembler, StateMachine } from '../../../machine/machine.ts';
+import { concatBytes } from '../../../machine/snapshot-parts.ts';
+import { isSameValue } from '../../check/invariants/same-value.ts';
+
+export interface UserMachineOptions<Command, Query, Result, Snapshot> {
+  /** Creates a state machine in its initial state. */
+  readonly createMachine: () => StateMachine<Command, Query, Result, Snapshot>;
+  readonly snapshotFormat?: SnapshotFormat<Snapshot> | undefined;
+  /** The second argument of `apply`. Default: none. */
+  readonly machineVersion?: number | undefined;
+}
+
+export class IsolatedMachine<C, Q, R, S> implements StateMachine<C, Q, R, Uint8Array> {
+  /** The method that produces the parts of a snapshot, or null if a snapshot is encoded at once. */
+  readonly partsMethod: 'snapshotParts' | 'encodeParts' | null = null;
+  readonly #machine: { apply(command: C, version?: number): R; query(query: Q): R };
+  readonly #snapshots: EncodedSnapshots<C, Q, R, S>;
+  readonly #version: number | undefined;
+
+  constructor({ createMachine, snapshotFormat, machineVersion }: UserMachineOptions<C, Q, R, S>) {
+    const machine = createMachine();
+    const format = snapshotFormat ?? defaultFormatOf(machine);
+    this.#machine = machine;
+    this.#snapshots = new EncodedSnapshots(machine, format);
+    this.#version = machineVersion;
+    if (format.isDivisible && machine.snapshotParts) this.partsMethod = 'snapshotParts';
+    else if (format.encodeParts) this.partsMethod = 'encodeParts';
+  }
+
+  apply(command: C): R {
+    if (this.#version === undefined) return copyOf(this.#machine.apply(copyOf(command)));
+    return copyOf(this.#machine.apply(copyOf(command), this.#version));
+  }
+
+  query(query: Q): R {
+    return copyOf(this.#machine.query(copyOfQuery(query)));
+  }
+
+  snapshot(): Uint8Array {
+    return copyOf(this.#snapshots.snapshot());
+  }
+
+  snapshotParts(): Iterable<Uint8Array> {
+    return this.#snapshots.snapshotParts();
+  }
+
+  restore(snapshot: Uint8Array): void {
+    this.#snapshots.restore(copyOf(snapshot));
+  }
+
+  restoreParts(bytes: number): Assembler<Uint8Array, void> {
+    const restoring = this.#snapshots.restoreParts(bytes);
+    return { add: (part) => restoring.add(copyOf(part)), finish: () => restoring.finish() };
+  }
+}
+
+/** Copies a value deeply. Unlike `structuredClone`, it keeps classes such as `Buffer`, as a custom format would. */
+export function copyOf<T>(value: T): T {
+  if (typeof value !== 'object' || value === null || value instanceof ExactNumber) return value;
+  if (Array.isArray(value)) return value.map(copyOf) as T;
+  if (isUint8Array(value)) return Uint8Array.prototype.slice.call(value) as T;
+  if (isMap(value)) return new Map(copyOf([...value])) as T;
+  if (isSet(value)) return new Set(copyOf([...value])) as T;
+  if (isDate(value) || ArrayBuffer.isView(value)) return structuredClone(value);
+  const fields = Object.entries(value);
+  // A value without visible fields, such as a URL or a RegExp, keeps its state where it cannot be copied.
+  if (fields.length === 0 && findJsonProblem(value) !== null) return value;
+  const copy = Object.fromEntries(fields.map(([name, field]) => [name, copyOf(field)]));
+  return Object.setPrototypeOf(copy, Object.getPrototypeOf(value));
+}
+
+/** A node never serializes a query, so it may be any value. Plain data is copied, because the checks run it again. */
+export function copyOfQuery<Q>(query: Q): Q {
+  return findJsonProblem(query) === null ? copyOf(query) : query;
+}
+
+/** Tags in the first byte of an encoded snapshot. */
+const jsonTag = 0;
+const bytesTag = 2;
+
+/** Stores byte snapshots unchanged. Any other snapshot must be representable as JSON. */
+function defaultFormatOf<S>(machine: StateMachine<never, never, unknown, S>): SnapshotFormat<S> {
+  if (machine.snapshotParts !== undefined && isUint8Array(machine.snapshot())) {
+    return bytesFormat as SnapshotFormat<unknown> as SnapshotFormat<S>;
+  }
+  return {
+    encode(snapshot) {
+      if (isUint8Array(snapshot)) return concatBytes([Uint8Array.of(bytesTag), snapshot]);
+      const text = JSON.stringify(snapshot);
+      if (text === undefined || !isSameValue(JSON.parse(text), snapshot)) {
+        throw new TypeError(
+          'snapshotFormat is required for a snapshot that is neither bytes nor a JSON value',
+        );
+      }
+      return concatBytes([Uint8Array.of(jsonTag), new TextEncoder().encode(text)]);
+    },
+    decode(data) {
+      const content = data.slice(1);
+      if (data[0] === bytesTag) return content as S;
+      return JSON.parse(new TextDecoder().decode(content));
+    },
+  };
+}

@@ -38,7 +38,7 @@ import type { NodeDirectory } from './node-directory.ts';
 import { createGuard } from './node-guard.ts';
 import { type CommonOptions, clusterOnNetwork, hasLeaseReads } from './node-options.ts';
 import { RegistryMachine } from './registry-machine.ts';
-import { reportSnapshotFailure } from './snapshot-failures.ts';
+import { reportSnapshotFailure, reportSnapshotTaken } from './snapshot-failures.ts';
 import { initializedLog, isCampaignWithBackup } from './starting-state.ts';
 import { StateCheck } from './state-check.ts';
 import { type Text, textBytes } from './text.ts';
@@ -247,7 +247,7 @@ export class Incarnation<Query> {
       },
       onRoleChange: () => this.maintenance.checkSoon(),
       onSnapshotTaken: (bytes) => {
-        this.#options.warnings.clear('RAFTWRIGHT_SNAPSHOT_FAILED');
+        reportSnapshotTaken(bytes, this.#options.formats.snapshot, this.#options.warnings);
         this.check.hasher.recordSize(bytes);
       },
       onHalted: (reason, _, cause) => this.#options.onHalted(reason, cause),

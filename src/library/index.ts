@@ -40,6 +40,7 @@ export type { Standing } from '../identity/identity-tracker.ts';
 export type { SnapshotFormat } from '../machine/encoded-snapshots.ts';
 export type { ExactNumber, Json } from '../machine/json.ts';
 export { bytesFormat, jsonFormat } from '../machine/json-format.ts';
+export { linesFormat } from '../machine/lines-format.ts';
 export type * from '../machine/machine.ts';
 export type { SessionCommand, SessionOwner } from '../machine/session-command.ts';
 export type * from '../observe/metrics/index.ts';

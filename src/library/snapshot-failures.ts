@@ -1,8 +1,9 @@
-/** Keeps a node running while its machine cannot produce a snapshot, until its log has grown too long. */
+/** Warns of slow and failed snapshots. A node whose snapshots fail keeps running until its log has grown too long. */
 
 import { messageOf } from '../common/message-of.ts';
 import type { RaftView, Settings } from '../raft/index.ts';
 import { plainError } from './errors.ts';
+import type { Format } from './formats.ts';
 import type { Warnings } from './warnings.ts';
 
 export type SnapshotInterval = Pick<Settings, 'snapshotEntries' | 'snapshotBytes'>;
@@ -34,4 +35,21 @@ export function reportSnapshotFailure(
   }
   const consequence = `The node keeps its log and retries, but stops at ${limit}`;
   warnings.raise('RAFTWRIGHT_SNAPSHOT_FAILED', `${cause}. ${consequence}. ${remedy}`);
+}
+
+/** Encoding this much JSON at once takes longer than an election timeout. */
+const maxBlockingBytes = 32 * 2 ** 20;
+
+export function reportSnapshotTaken(
+  bytes: number,
+  format: Format<unknown>,
+  warnings: Warnings,
+): void {
+  warnings.clear('RAFTWRIGHT_SNAPSHOT_FAILED');
+  const isStreamed = format.encodeParts !== undefined || format.isDivisible === true;
+  if (isStreamed || bytes <= maxBlockingBytes) return warnings.clear('RAFTWRIGHT_SNAPSHOT_SLOW');
+  const message =
+    `a snapshot of ${Math.round(bytes / 2 ** 20)} MiB was encoded at once, which blocks the node and can cause ` +
+    'an election. To switch formats.snapshot to linesFormat, follow "Large states" in docs/library/snapshots.md';
+  warnings.raise('RAFTWRIGHT_SNAPSHOT_SLOW', message);
 }

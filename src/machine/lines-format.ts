@@ -12,7 +12,8 @@ const itemsPerPart = 4096;
 const lengthPerPart = 1024 * 1024;
 
 /**
- * Creates a snapshot format that writes one JSON item per line.
+ * Creates a snapshot format that writes one JSON item per line, in parts, so that a large state does not block a node.
+ * Unlike `jsonFormat`, it does not check that JSON can represent the items.
  *
  * @param itemsOf lists a snapshot's items; it is iterated lazily, while later commands are being applied
  * @param fromItems rebuilds a snapshot from its items, and throws if they are invalid

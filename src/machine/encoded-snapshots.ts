@@ -7,7 +7,10 @@ import { bufferingAssembler, OpenParts } from './snapshot-parts.ts';
 export interface SnapshotFormat<Snapshot> {
   /** Serializes a snapshot, or any other value that this format is used for. */
   encode(snapshot: Snapshot): Uint8Array;
-  /** Like `encode`, but produces the bytes lazily, in chunks. */
+  /**
+   * Like `encode`, but produces the bytes lazily, in chunks. Commands are applied between chunks, and must not mutate
+   * `snapshot`. If the node abandons the iterator, it calls `return`.
+   */
   encodeParts?(snapshot: Snapshot): Iterable<Uint8Array>;
   /** @throws Error when the bytes are not what `encode` returned */
   decode(data: Uint8Array): Snapshot;

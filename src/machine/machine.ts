@@ -99,12 +99,21 @@ export interface StateMachine<Command, Query, Result, Snapshot> {
   prepareQuery?(query: Query): Promise<void> | null;
   /** Answers a query without changing the state. */
   query(query: Query): Result;
-  /** Returns the whole state, as a value that later commands do not change. */
+  /**
+   * Returns the whole state, as a value that later commands do not change. A format with `encodeParts`, such as
+   * `linesFormat`, reads the value while later commands are applied.
+   */
   snapshot(): Snapshot;
   /**
    * Like `snapshot`, in parts, for a state so large that writing it at once would block the node.
-   * Each part is created when it is requested, while later commands are applied. But all parts must
-   * reflect the state at the time of the call. Without this function, the snapshot is one part.
+   * It needs a divisible format, such as `bytesFormat`. Without this function, the snapshot is one part.
+   *
+   * **Commands are applied between parts**, but all parts must reflect the state at the time of the call. So a
+   * generator must capture the state before its first `yield`, and `apply` must not mutate what it has captured.
+   * Otherwise a node that restores the snapshot applies some commands twice. `simulate` checks this.
+   *
+   * Several iterators may be open at once. If the node abandons one, it calls `return`, which runs a generator's
+   * `finally` block.
    */
   snapshotParts?(): Iterable<Snapshot>;
   /** Replaces the state with a snapshot, from this node or another one. */

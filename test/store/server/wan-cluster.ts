@@ -28,7 +28,7 @@ export class WanCluster {
   readonly #options: WanOptions;
   readonly #rng: Rng;
 
-  private constructor(options: WanOptions) {
+  constructor(options: WanOptions) {
     this.#options = options;
     this.#rng = new Rng(options.seed ?? 1);
     this.hosts = new Hosts(this.world.clock, this.#rng.random, 0.2, {

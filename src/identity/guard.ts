@@ -247,13 +247,17 @@ export class Guard implements Gate {
     return hasOthers && this.#intactVoters.length === 0;
   }
 
-  /** Leadership transfer targets: intact voters that have persisted all committed entries, most up to date first. */
+  /**
+   * Leadership transfer targets: intact voters that have persisted all committed entries and keep up with applying
+   * them, most up to date first.
+   */
   get transferTargets(): NodeId[] {
     if (this.#core?.role.kind !== 'leader') return [];
     const { role, commitIndex } = this.#core;
     const intact = this.#intactVoters;
     return role.progress
       .filter(({ peer, matchIndex }) => intact.includes(peer) && matchIndex >= commitIndex)
+      .filter(({ isBehind }) => !isBehind)
       .sort((a, b) => b.matchIndex - a.matchIndex)
       .map(({ peer }) => peer);
   }

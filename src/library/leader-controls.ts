@@ -140,7 +140,7 @@ function describe(refusal: Extract<ControlOutcome, { kind: 'refused' }>['refusal
     case 'learnerTooSlow':
       return `${refusal.learner} is unreachable, or is not catching up with the log; it stays a learner`;
     case 'transferTimedOut':
-      return 'the leadership transfer timed out';
+      return 'the leadership transfer timed out: the target is unreachable, or has not stored and applied the log yet';
     default:
       return `the leader rejected the request: ${refusal.kind}`;
   }

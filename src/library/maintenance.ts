@@ -147,7 +147,7 @@ export class Maintenance<Query> {
     candidates.sort(
       (a, b) => b.matchIndex - a.matchIndex || a.ticksSinceContact - b.ticksSinceContact,
     );
-    return candidates[0]?.peer ?? null;
+    return (candidates.find(({ isBehind }) => !isBehind) ?? candidates[0])?.peer ?? null;
   }
 
   /** Returns the next internal command that this node must submit, or null. */

@@ -94,7 +94,12 @@ export type Input<Command> =
   /** The transfer of a large message to or from this peer is making progress, so the peer is alive. */
   | { readonly kind: 'peerAlive'; readonly peer: NodeId }
   /** The response timeout that the driver measured for this peer's link, in ticks. 0 clears the measurement. */
-  | { readonly kind: 'linkMeasured'; readonly peer: NodeId; readonly ticks: number };
+  | { readonly kind: 'linkMeasured'; readonly peer: NodeId; readonly ticks: number }
+  /**
+   * Optional: whether the state machine lags so far behind the commit index that leadership should not be transferred
+   * to this node. The value holds until the next such input.
+   */
+  | { readonly kind: 'applyLag'; readonly isBehind: boolean };
 
 /**
  * How a read is made linearizable. Both kinds return the state as of some moment after the request.

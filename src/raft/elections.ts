@@ -12,6 +12,7 @@
 
 import { assert } from './assert.ts';
 import { isHardStateDurable, sendWhenDurable } from './durability.ts';
+import { notifyLeader } from './follower.ts';
 import { becomeLeader } from './leadership.ts';
 import { isUpToDate, lastIndex, lastTerm, lastWithTermAtMost } from './log.ts';
 import { mayCampaign, membershipInEffect } from './membership.ts';
@@ -197,7 +198,9 @@ export function handleTimeoutNow(
   message: TimeoutNow,
 ): void {
   const mayVote = membershipInEffect(state).voters.includes(state.id);
-  if (mayVote && role.leader === message.from) startCampaign(state, true);
+  // The leader has missed that this node is behind, or is of a version that ignores it: see transfer.ts.
+  if (state.isBehind && role.leader === message.from) notifyLeader(state);
+  else if (mayVote && role.leader === message.from) startCampaign(state, true);
   else drop(state, message, 'stale');
 }
 

@@ -121,6 +121,7 @@ function sendAppendResponse(
       term: state.currentTerm,
       round: message.round,
       result,
+      ...(state.isBehind && { isBehind: true }),
     },
     // Accepted entries are acknowledged only once they are durable. (Paper 5.3; 10.2.1)
     result.kind === 'accepted' ? result.matchIndex : asLogIndex(0),
@@ -133,15 +134,37 @@ export function handleHeartbeat(state: RaftState<unknown>, message: HeartbeatReq
   adoptElectionTicks(state, message);
   recordLeaderContact(state, message.from);
   verifyTo(state, state.verifiedIndex, message.commitIndex);
+  sendHeartbeatResponse(state, message.from, message.round);
+}
+
+function sendHeartbeatResponse(state: RaftState<unknown>, to: NodeId, round: number): void {
   sendWhenDurable(state, {
     kind: 'heartbeatResponse',
     from: state.id,
-    to: message.from,
+    to,
     term: state.currentTerm,
-    round: message.round,
+    round,
     matchIndex: minIndex(state.verifiedIndex, state.durability.durableIndex),
     priority: state.settings.priority,
+    // Leaders of 0.6.0 and earlier do not read `isBehind`. Priority 0 stops their automatic transfers.
+    ...(state.isBehind && { isBehind: true, priority: 0 }),
   });
+}
+
+/** Records whether the state machine is behind. Notifies the leader, which may send no heartbeat while it is busy. */
+export function recordApplyLag(state: RaftState<unknown>, isBehind: boolean): void {
+  state.isBehind = isBehind;
+  notifyLeader(state);
+}
+
+/**
+ * Sends the leader an unsolicited heartbeat response. Its round is 0, so it confirms no read. A follower that has not
+ * accepted an append in this term sends none, because the leader's next append will get a response anyway.
+ */
+export function notifyLeader(state: RaftState<unknown>): void {
+  const { role, verifiedIndex } = state;
+  if (role.kind !== 'follower' || role.leader === null || verifiedIndex === 0) return;
+  sendHeartbeatResponse(state, role.leader, 0);
 }
 
 /** Records contact with the leader and advances the commit index. Sends no response. */

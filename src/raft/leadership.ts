@@ -10,7 +10,7 @@ import { latestMembership, membershipInEffect } from './membership.ts';
 import { advanceChange, tickChange } from './membership-change.ts';
 import { refuse, send } from './outbox.ts';
 import { createProgress, progressOf } from './progress.ts';
-import { admit, appendOwn, trackProposal } from './proposals.ts';
+import { admitCommand, appendOwn, trackProposal } from './proposals.ts';
 import { hasQuorum, isVoter, membersOf } from './quorum.ts';
 import { replicate, tickProgress } from './replication.ts';
 import { becomeFollower, changeRole } from './roles.ts';
@@ -85,7 +85,7 @@ export function propose<Command>(
 ): void {
   if (!Number.isSafeInteger(bytes) || bytes < 0)
     violated(`bytes must be a non-negative integer: ${bytes}`);
-  const leader = admit(state, requestId);
+  const leader = admitCommand(state, requestId);
   if (leader === null) return;
   if (isOverloaded(state, leader)) {
     return refuse(state, requestId, { kind: 'overloaded', definite: true });

@@ -127,6 +127,8 @@ export interface AppendResponse extends Envelope {
   readonly round: number;
   /** Whether the follower accepted the entries. (Figure 2: `success`) */
   readonly result: AppendResult;
+  /** See `HeartbeatResponse.isBehind`. */
+  readonly isBehind?: true;
 }
 
 /**
@@ -155,6 +157,8 @@ export interface HeartbeatResponse extends Envelope {
   readonly matchIndex: LogIndex;
   /** The follower's priority as a target for leadership transfer; see transfer.ts. */
   readonly priority: number;
+  /** Present while the follower's state machine lags too far to take over leadership; see transfer.ts. */
+  readonly isBehind?: true;
 }
 
 /**

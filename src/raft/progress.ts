@@ -116,6 +116,8 @@ export interface Progress {
   isDeparting: boolean;
   /** The follower's priority as a leadership transfer target, or null until the follower reports it. */
   priority: number | null;
+  /** Whether the follower's last response said that its state machine lags too far to take over leadership. */
+  isBehind: boolean;
 }
 
 export function createProgress(peer: NodeId, nextIndex: LogIndex): Progress {
@@ -138,6 +140,7 @@ export function createProgress(peer: NodeId, nextIndex: LogIndex): Progress {
     roundTrip: null,
     isDeparting: false,
     priority: null,
+    isBehind: false,
   };
 }
 

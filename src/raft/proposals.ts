@@ -16,7 +16,7 @@ import { assert } from './assert.ts';
 import { appendOne, lastIndex, termAt } from './log.ts';
 import { adoptMemberships } from './membership.ts';
 import { refuse } from './outbox.ts';
-import { createProgress } from './progress.ts';
+import { createProgress, progressOf } from './progress.ts';
 import { membersOf } from './quorum.ts';
 import { knownLeader, type Leader, type ProposalRun, type RaftState } from './state.ts';
 import {
@@ -149,6 +149,16 @@ export function admit(state: RaftState<unknown>, requestId: RequestId): Leader |
     return null;
   }
   return role;
+}
+
+/** Like `admit`, but a transfer whose target is behind in applying its log does not hold up commands. */
+export function admitCommand(state: RaftState<unknown>, requestId: RequestId): Leader | null {
+  const { role } = state;
+  const isTransferWaiting =
+    role.kind === 'leader' &&
+    role.transfer !== null &&
+    progressOf(role, role.transfer.target)?.isBehind;
+  return isTransferWaiting ? role : admit(state, requestId);
 }
 
 /** Appends one entry to the leader's own log. */

@@ -30,6 +30,7 @@ import { createDurability, initialHardState, recordPersisted, takePersist } from
 import { countOwnVote, tickElection } from './elections.ts';
 import { explain } from './explaining/explain.ts';
 import { type RaftStatus, statusOf } from './explaining/status.ts';
+import { recordApplyLag } from './follower.ts';
 import { randomIncarnation, sequencesPerIncarnation } from './incarnation.ts';
 import { capturePreviousState, checkStep, type PreviousState } from './invariants.ts';
 import { advanceLeader, drainLeader, propose, tickLeader } from './leadership.ts';
@@ -126,8 +127,8 @@ export class Raft<Command> {
   /** Creates a core that continues exactly where `save` was called. It copies the saved state. */
   static load<Command>(saved: RaftState<Command>): Raft<Command> {
     // Supply defaults for fields that are missing from states saved by earlier versions.
-    const { campaigns = 0, unansweredPreVotes = 0, links = [] } = saved;
-    const state = structuredClone({ ...saved, campaigns, unansweredPreVotes, links });
+    const { campaigns = 0, unansweredPreVotes = 0, links = [], isBehind = false } = saved;
+    const state = structuredClone({ ...saved, campaigns, unansweredPreVotes, links, isBehind });
     for (const { mode } of state.role.kind === 'leader' ? state.role.progress : []) {
       if (mode.kind === 'replicate') mode.grownBytes ??= 0;
     }
@@ -246,6 +247,7 @@ function createState<Command>(options: RaftOptions<Command>): RaftState<Command>
     appliedIndex,
     verifiedIndex: asLogIndex(0),
     leaderCommit: asLogIndex(0),
+    isBehind: false,
     // Nodes start as followers. (Paper 5.2)
     role: createFollower(null),
     electionElapsedTicks: 0,
@@ -358,6 +360,9 @@ function handleInput<Command>(state: RaftState<Command>, input: Input<Command>):
     case 'linkMeasured':
       recordLinkTimeout(state, input.peer, input.ticks);
       adaptToLeaderLink(state, input.peer);
+      break;
+    case 'applyLag':
+      recordApplyLag(state, input.isBehind);
       break;
   }
 }

@@ -138,6 +138,7 @@ export function handleAppendResponse(
   if (progress === null) return drop(state, message, 'stale');
   recordContact(state, leader, progress, message.round);
   recordAppendRoundTrip(state, progress, result);
+  progress.isBehind = message.isBehind === true;
 
   if (result.kind === 'accepted') {
     // If successful, update `nextIndex` and `matchIndex`. Then advance the commit index.
@@ -311,6 +312,7 @@ export function handleHeartbeatResponse(
 
   recordContact(state, leader, progress, round);
   progress.priority = priority;
+  progress.isBehind = message.isBehind === true;
   if (matchIndex > progress.matchIndex) maybeBecomeReplicate(state, progress, matchIndex);
   if (matchIndex >= progress.matchIndex) {
     recordMatch(progress, matchIndex, round);

@@ -293,6 +293,8 @@ export interface RaftState<Command> {
   verifiedIndex: LogIndex;
   /** The greatest commit index that the current term's leader has announced. */
   leaderCommit: LogIndex;
+  /** Whether the driver has reported that the state machine lags too far to take over leadership; see transfer.ts. */
+  isBehind: boolean;
 
   /** The node's role and role-specific state, which the paper calls the "server state". (Paper 5.1, Figure 4) */
   role: Role;

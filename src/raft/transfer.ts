@@ -4,6 +4,10 @@
  * The leader stops accepting proposals, brings the target's log up to date, and sends it TimeoutNow, so that it starts
  * an election immediately. The other nodes may vote for it even though they have a live leader. If the target has not
  * become leader within an election timeout, the transfer is aborted.
+ *
+ * A follower that reports `isBehind` has stored entries that its state machine needs a long time to apply, so as leader
+ * it could answer nothing. It is the last choice as a target. A transfer to it waits, and proposals continue meanwhile.
+ * Elections ignore `isBehind`, because a cluster in which all nodes replay their logs still needs a leader.
  */
 
 import { isDiskBehind } from './durability.ts';
@@ -50,24 +54,29 @@ function successors(state: RaftState<unknown>, leader: Leader): readonly Progres
     .sort((a, b) => (b.priority ?? 0) - (a.priority ?? 0) || b.matchIndex - a.matchIndex);
 }
 
-/** Returns the highest-priority reachable voter whose log is fully caught up, or null. */
+/** Returns the highest-priority reachable voter that has the whole log and is not behind in applying it, or null. */
 export function readySuccessor(state: RaftState<unknown>, leader: Leader): NodeId | null {
   const last = lastIndex(state.log);
-  return successors(state, leader).find(({ matchIndex }) => matchIndex === last)?.peer ?? null;
+  const candidates = successors(state, leader).filter(({ isBehind }) => !isBehind);
+  return candidates.find(({ matchIndex }) => matchIndex === last)?.peer ?? null;
 }
 
 /** Chooses a leadership transfer target: a fully caught-up voter or, failing that, the one that lags least. */
 function bestSuccessor(state: RaftState<unknown>, leader: Leader): NodeId | null {
   const lag = ({ matchIndex }: Progress): number => lastIndex(state.log) - matchIndex;
-  const [closest] = successors(state, leader).toSorted((a, b) => lag(a) - lag(b));
+  const byLag = successors(state, leader).toSorted((a, b) => lag(a) - lag(b));
+  const closest = byLag.find(({ isBehind }) => !isBehind) ?? byLag[0];
   return readySuccessor(state, leader) ?? closest?.peer ?? null;
 }
 
 /** Sends TimeoutNow once the target has the complete log. With a shorter log, it could not win. */
 export function advanceTransfer(state: RaftState<unknown>, leader: Leader): void {
   const { transfer } = leader;
-  if (transfer === null || transfer.ticksSinceTold !== null) return;
+  if (transfer === null) return;
   const progress = progressOf(leader, transfer.target);
+  // Proposals continue while the target is behind, so it must catch up again before another TimeoutNow.
+  if (progress?.isBehind) transfer.ticksSinceTold = null;
+  if (progress?.isBehind || transfer.ticksSinceTold !== null) return;
   if (progress?.matchIndex === lastIndex(state.log)) sendTimeoutNow(state, leader, transfer);
 }
 
@@ -126,8 +135,8 @@ export function settleTransfer(
 
 /**
  * Automatically transfers leadership to a voter with a higher priority, or to any voter if the leader's disk is the
- * bottleneck. To protect availability, attempts are rate-limited, and the target must be reachable and have all
- * committed entries.
+ * bottleneck. To protect availability, attempts are rate-limited, and the target must be reachable, have all
+ * committed entries, and not be behind in applying them.
  */
 function preferSuccessor(state: RaftState<unknown>, leader: Leader): void {
   const pauseTicks = timeoutsBetweenTransfers * state.electionTicks;
@@ -158,6 +167,7 @@ function isPreferable(
   return (
     (isOwnDiskSlowest || (progress.priority ?? 0) > state.settings.priority) &&
     progress.mode.kind === 'replicate' &&
-    progress.matchIndex >= state.commitIndex
+    progress.matchIndex >= state.commitIndex &&
+    !progress.isBehind
   );
 }

@@ -20,14 +20,17 @@ export function fieldsOf(message: PeerMessage<unknown, unknown>): OutgoingFields
       const { term, prevIndex, prevTerm, entries, commitIndex, round, electionTicks } = message;
       return { type, term, prevIndex, prevTerm, entries, commitIndex, round, electionTicks };
     }
-    case 'appendResponse':
-      return { type, term: message.term, round: message.round, result: message.result };
+    case 'appendResponse': {
+      const { term, round, result, isBehind } = message;
+      return isBehind ? { type, term, round, result, isBehind } : { type, term, round, result };
+    }
     case 'heartbeatRequest': {
       const { term, commitIndex, round, electionTicks } = message;
       return { type, term, commitIndex, round, electionTicks };
     }
     case 'heartbeatResponse': {
-      const { term, round, matchIndex, priority } = message;
+      const { term, round, matchIndex, priority, isBehind } = message;
+      if (isBehind) return { type, term, round, matchIndex, priority, isBehind };
       return { type, term, round, matchIndex, priority };
     }
     case 'commitHint': {

@@ -13,6 +13,7 @@ import {
 } from '../raft/index.ts';
 import { linkTicks, maxResponseTimeout, responseTimeoutFor } from '../raft/timing/links.ts';
 import { haltReasonOf } from './applier.ts';
+import { ApplyLag } from './apply-lag.ts';
 import type { ControlOutcome } from './controls.ts';
 import { Dispatcher } from './dispatcher.ts';
 import { Effects } from './effects.ts';
@@ -63,6 +64,7 @@ export class Replica<Command, Query, Result> {
   /** Requests forwarded by other nodes. */
   readonly #forwarded: ForwardedRequests<Command, Result>;
   readonly #ticks: Ticks;
+  readonly #applyLag: ApplyLag;
   /** The last time that a large message was known to be in transit on any link. */
   #lastSlowTransferMs = Number.NEGATIVE_INFINITY;
   #isDrainDue = false;
@@ -76,8 +78,12 @@ export class Replica<Command, Query, Result> {
     const { id, clock, seed, sizeOf, isLargeResult, tickMs = defaultTickMs } = options;
     this.#options = options;
     this.#core = core;
+    this.#applyLag = new ApplyLag(clock);
     this.#effects = new Effects(options, {
-      step: (input) => this.#step(input),
+      step: (input) => {
+        this.#step(input);
+        if (input.kind === 'applied') this.#updateApplyLag();
+      },
       halt: (reason, cause) => this.#halt(reason, cause),
       isStopped: () => this.#isStopped,
       isOwn: (command) => this.#dispatcher.isOwn(command),
@@ -308,6 +314,11 @@ export class Replica<Command, Query, Result> {
     if (this.#isStopped) return;
     const { id, clock, observer, hasRoomFor = () => true } = this.#options;
     observer?.onReceived?.(message);
+    const { kind } = message;
+    if (kind === 'appendRequest' || kind === 'heartbeatRequest' || kind === 'commitHint') {
+      this.#applyLag.recordCommitIndex(message.commitIndex);
+      this.#updateApplyLag();
+    }
     switch (message.kind) {
       case 'forwardRequest': {
         const isFull = !hasRoomFor(message) || this.#isFullFor(message.command);
@@ -332,6 +343,12 @@ export class Replica<Command, Query, Result> {
       default:
         return this.#step({ kind: 'receive', message });
     }
+  }
+
+  #updateApplyLag(): void {
+    const { view } = this.#core;
+    const isBehind = this.#applyLag.update(view.appliedIndex);
+    if (isBehind !== view.isBehind) this.#step({ kind: 'applyLag', isBehind });
   }
 
   /** Called by the transport when a peer is reachable again. Recent messages to that peer may have been lost. */

@@ -7,7 +7,7 @@ import type { SessionCommand } from '../../src/machine/session-command.ts';
 import { type SessionLimits, SessionMachine } from '../../src/machine/sessions.ts';
 import type { LogStore } from '../../src/persistence/log-store.ts';
 import { MemoryStore } from '../../src/persistence/memory.ts';
-import { asNodeId, membershipOf, type Settings } from '../../src/raft/index.ts';
+import { asNodeId, defaultSettings, membershipOf, type Settings } from '../../src/raft/index.ts';
 import {
   type Observer,
   type Operation,
@@ -87,6 +87,7 @@ export interface ReplicaClusterOptions {
   readonly isLargeResult?: (sum: number) => boolean;
   readonly gather?: (command: number, propose: () => void) => void;
   readonly settings?: Settings;
+  readonly priorityOf?: (id: string) => number;
   readonly limits?: Partial<SessionLimits>;
   /** The initial voters. Default: all nodes. */
   readonly voters?: number;
@@ -128,7 +129,10 @@ export async function start(
       ...(options.isLargeResult && { isLargeResult: options.isLargeResult }),
       ...(options.maxUnappliedBytes && { maxUnappliedBytes: options.maxUnappliedBytes }),
       ...(options.gather && { gather: options.gather }),
-      ...(options.settings === undefined ? {} : { settings: options.settings }),
+      settings: {
+        ...(options.settings ?? defaultSettings),
+        ...(options.priorityOf && { priority: options.priorityOf(id) }),
+      },
       ...(options.maxOpenRequests === undefined
         ? {}
         : { maxOpenRequests: options.maxOpenRequests }),

@@ -33,9 +33,11 @@ export function supersedes(later: AnyMessage, earlier: AnyMessage): boolean {
     // These messages carry only values that never decrease, such as the commit index, so the latest one suffices.
     case 'commitHint':
     case 'heartbeatRequest':
-    case 'heartbeatResponse':
     case 'readIndexRequest':
       return true;
+    case 'heartbeatResponse':
+      // An unsolicited response has round 0, so it does not confirm what an earlier one did.
+      return later.round !== 0;
     case 'readIndexResponse':
       // A response with a null index is a rejection of just one request, so it does not supersede earlier responses.
       return later.index !== null;

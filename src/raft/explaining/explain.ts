@@ -9,7 +9,7 @@
 import { hasCommittedInTerm, matchIndexOf } from '../commitment.ts';
 import { lastIndex, lastTerm, termAt } from '../log.ts';
 import { latestMembership, mayCampaign, membershipInEffect } from '../membership.ts';
-import { canSendAppend, type Progress } from '../progress.ts';
+import { canSendAppend, type Progress, progressOf } from '../progress.ts';
 import { isJoint, isVoter, majority } from '../quorum.ts';
 import type { Follower, Leader, RaftState, Role } from '../state.ts';
 import { silenceLimit } from '../timing/heartbeats.ts';
@@ -163,7 +163,9 @@ function explainLeader(
       waiting.length > 0 ? `${waiting.join(', ')} to catch up` : 'the previous change to commit';
     lines.push(`a membership change is waiting for ${cause}`);
   }
-  if (leader.transfer !== null) {
+  if (leader.transfer !== null && progressOf(leader, leader.transfer.target)?.isBehind) {
+    lines.push(`a leadership transfer is waiting for ${leader.transfer.target} to apply its log`);
+  } else if (leader.transfer !== null) {
     const { target, ticksSinceTold } = leader.transfer;
     const cause = ticksSinceTold === null ? 'is still catching up' : 'was sent TimeoutNow';
     lines.push(
@@ -185,7 +187,8 @@ function explainPeer(
       ? `, unreachable for ${formatTicks(ticksSinceContact)}`
       : '';
   const departingText = progress.isDeparting ? ', no longer a member' : '';
-  const summary = `${peer} has ${matchIndex} of ${lastIndex(state.log)}${unreachableText}${departingText}`;
+  const behindText = progress.isBehind ? ', still applying its log' : '';
+  const summary = `${peer} has ${matchIndex} of ${lastIndex(state.log)}${unreachableText}${departingText}${behindText}`;
   switch (mode.kind) {
     case 'probe':
       return mode.sentRound === null

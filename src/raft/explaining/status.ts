@@ -22,6 +22,8 @@ export interface PeerStatus {
   readonly ticksSinceContact: number;
   /** The smoothed round-trip time, in ticks. Absent before the first response. */
   readonly roundTripTicks?: number;
+  /** Present while the follower's state machine lags too far for a leadership transfer to it. */
+  readonly isBehind?: true;
 }
 
 /** A summary of a node's state. Indices are log positions; 0 is the position before the first entry. */
@@ -124,7 +126,7 @@ function runningStatus(state: RaftState<unknown>): RaftStatus {
     transferTarget: isLeader ? (role.transfer?.target ?? null) : null,
     peers: isLeader
       ? role.progress.map(
-          ({ peer, mode, matchIndex, nextIndex, ticksSinceContact, roundTrip }) => ({
+          ({ peer, mode, matchIndex, nextIndex, ticksSinceContact, roundTrip, isBehind }) => ({
             peer,
             mode: mode.kind,
             matchIndex,
@@ -132,6 +134,7 @@ function runningStatus(state: RaftState<unknown>): RaftStatus {
             inflightAppends: mode.kind === 'replicate' ? mode.inflight.length : 0,
             ticksSinceContact,
             ...(roundTrip !== null && { roundTripTicks: roundTrip }),
+            ...(isBehind && { isBehind }),
           }),
         )
       : [],

@@ -134,6 +134,7 @@ export function parseOrThrow<Command>(
         term,
         round: count(fields, 'round'),
         result: parseAppendResult(object(fields['result'], 'result')),
+        ...(fields['isBehind'] === true && { isBehind: true }),
       };
     case 'heartbeatRequest':
       return {
@@ -154,6 +155,7 @@ export function parseOrThrow<Command>(
         round: count(fields, 'round'),
         matchIndex: indexField(fields, 'matchIndex'),
         priority: count(fields, 'priority'),
+        ...(fields['isBehind'] === true && { isBehind: true }),
       };
     case 'commitHint':
       return {

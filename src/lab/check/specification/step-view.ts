@@ -37,7 +37,8 @@ export type InputView =
         | 'snapshotLost'
         | 'peerUnreachable'
         | 'peerAlive'
-        | 'linkMeasured';
+        | 'linkMeasured'
+        | 'applyLag';
     };
 
 /** One write to the disk, and the messages that must wait for it. */

@@ -101,6 +101,8 @@ export class ScriptWriter {
         return this.write(`alive ${node} ${input.peer}`);
       case 'linkMeasured':
         return this.write(`link ${node} ${input.peer} ${input.ticks}`);
+      case 'applyLag':
+        return this.write(`lag ${node}${input.isBehind ? '' : ' ends'}`);
       case 'applied':
       case 'snapshotWanted':
       case 'snapshotPreferred':

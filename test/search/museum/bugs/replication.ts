@@ -50,9 +50,9 @@ export const replication: readonly SeededBug[] = [
     seen: 'https://github.com/atomix/copycat/issues/265',
     file: 'raft/follower.ts',
     find: `  verifyTo(state, state.verifiedIndex, message.commitIndex);
-  sendWhenDurable(state, {`,
+  sendHeartbeatResponse(`,
     replace: `  commitTo(state, asLogIndex(Math.min(message.commitIndex, lastIndex(state.log))));
-  sendWhenDurable(state, {`,
+  sendHeartbeatResponse(`,
     caughtBy: { rules: 'replication/heartbeat-commits-only-verified-entries' },
   },
   {

@@ -111,6 +111,16 @@ export const clientCommands: Commands = {
       return undefined;
     },
   },
+  lag: {
+    usage: 'lag NODE [ends]',
+    description:
+      "The node's driver reports that its state machine is behind in applying the log, or no longer is.",
+    run({ world }, words) {
+      const node = takeNode(world, words);
+      node.step({ kind: 'applyLag', isBehind: !words.skip('ends') });
+      return undefined;
+    },
+  },
   batch: {
     usage: 'batch NODE...',
     description: 'The node processes inputs, but its effects are held back until `drain`.',

@@ -40,6 +40,8 @@ export class CurrentReplica<Query> {
   #lastStatus: RaftStatus;
   /** Callbacks that wake the operations waiting for a replica, in order of arrival. */
   readonly #waiting = new Set<() => void>();
+  /** Whether new operations are refused, because the node is about to stop. */
+  isLeaving = false;
 
   constructor(options: CurrentReplicaOptions) {
     this.#options = options;
@@ -92,6 +94,7 @@ export class CurrentReplica<Query> {
       observer.onAnswered?.(operation.kind, outcome, clock.now() - startMs);
       return outcome;
     };
+    if (this.isLeaving) return end({ kind: 'refused', reason: 'stopped' });
     for (let usedMs = 0; ; usedMs = clock.now() - startMs) {
       const replica = this.#replica;
       if (replica !== null) {

@@ -10,6 +10,7 @@ import {
 import type { Shutdown } from '../common/shutdown.ts';
 import type { RaftStatus } from '../raft/index.ts';
 import type { Operation, Outcome } from '../replica/index.ts';
+import { PendingCount } from '../replica/pending-count.ts';
 import type { ControlRequest } from './control-request.ts';
 import type { Controls } from './controls.ts';
 import type { CurrentReplica } from './current-replica.ts';
@@ -78,6 +79,8 @@ export interface NodeParts<Command, Query, Result> {
 /** A running node, created by `startNode`. It keeps the process alive until it has stopped. */
 export class RaftNode<Command, Query, Result> {
   readonly #parts: NodeParts<Command, Query, Result>;
+  /** The commands, queries and backups that `leave` waits for. */
+  readonly #pendingCount = new PendingCount();
   #ready: Promise<void> | null = null;
   /** This node's name. */
   readonly id: string;
@@ -178,10 +181,17 @@ export class RaftNode<Command, Query, Result> {
       request = { query: operation.query, failure: null };
       encoded = { kind: 'query', query: request };
     }
-    const outcome = await this.#parts.life.replica.submit(encoded, timeoutMs, limitMs);
+    const outcome = await this.#track(this.#parts.life.replica.submit(encoded, timeoutMs, limitMs));
     if (request?.failure) throw request.failure.error;
     if (outcome.kind !== 'done') return outcome;
     return { ...outcome, result: this.#decodeResult(outcome.result, operation.kind) };
+  }
+
+  #track<Value>(operation: Promise<Value>): Promise<Value> {
+    const end = (): void => this.#pendingCount.end();
+    this.#pendingCount.begin();
+    operation.then(end, end);
+    return operation;
   }
 
   #limitsOf(options: OperationOptions): TimeLimits {
@@ -281,7 +291,8 @@ export class RaftNode<Command, Query, Result> {
   }
 
   async #control(request: ControlRequest): Promise<void> {
-    if (this.#parts.life.ending.hasBegun)
+    const { ending, replica } = this.#parts.life;
+    if (ending.hasBegun || replica.isLeaving)
       throw this.#error('stopped', false, rejectionMessages.stopped);
     const failure = await this.#parts.controls.ask(request);
     if (failure !== null) throw errorOf(failure);
@@ -302,12 +313,18 @@ export class RaftNode<Command, Query, Result> {
     if (typeof path !== 'string' || path === '') {
       throw new TypeError(`backup path must be a non-empty string, got ${describeValue(path)}`);
     }
-    this.#resultOf(await this.#parts.backups.write(path, this.#limitsOf(options)));
+    this.#resultOf(await this.#track(this.#parts.backups.write(path, this.#limitsOf(options))));
   }
 
-  /** Stops the node. A leader first transfers leadership, so that clients need not wait for an election. */
+  /**
+   * Stops the node gracefully. New operations are refused as `stopped`, and pending commands, queries and backups finish
+   * or time out. A leader then transfers leadership, so that clients need not wait for an election. `stop` ends the wait.
+   */
   async leave(): Promise<void> {
-    if (this.leader === this.id) await this.#parts.life.replica.transferLeadership();
+    const { replica: current } = this.#parts.life;
+    current.isLeaving = true;
+    await this.#pendingCount.whenZero();
+    await current.replica?.prepareToLeave();
     await this.stop();
   }
 

@@ -12,13 +12,14 @@ import type { NodeId } from '../raft/index.ts';
 import type { Clock } from './clock.ts';
 import type { OutcomeCallback } from './core-requests.ts';
 import type { Outcome } from './operation.ts';
+import { PendingCount } from './pending-count.ts';
 import { smallCommandBytes } from './send-queues.ts';
 import type { ForwardQuestion, ForwardRequest, ForwardResponse } from './transport.ts';
 
 export interface ForwardedRequestsOptions<Command, Result> {
   readonly id: NodeId;
   readonly send: (response: ForwardResponse<SessionResult<Result>>) => void;
-  readonly clock: Pick<Clock, 'now'>;
+  readonly clock: Pick<Clock, 'now' | 'after'>;
   /** How long a response may be in transit to a node, in milliseconds. */
   readonly responseTimeoutMs: (node: NodeId) => number;
   /** The size of a client's command, in bytes. */
@@ -49,6 +50,9 @@ const maxForwardMs = 60_000;
 
 const maxAttempts = 8;
 
+/** How long a leaving node waits for forwarded commands. After that, their senders retry them at the next leader. */
+const maxDrainMs = 5000;
+
 /**
  * A response is assumed to arrive within this multiple of the response timeout, even if it is large or packets are
  * lost.
@@ -63,6 +67,8 @@ export class ForwardedRequests<Command, Result> {
   readonly #responseInTransitUntilMs = new Map<string, number>();
   /** A lower bound on the deadlines of all pending forwarded requests. */
   #earliestDeadlineMs = Number.POSITIVE_INFINITY;
+  readonly #pendingCount = new PendingCount();
+  #isDraining = false;
 
   constructor(options: ForwardedRequestsOptions<Command, Result>) {
     this.#options = options;
@@ -108,7 +114,9 @@ export class ForwardedRequests<Command, Result> {
       attempts: [{ id, attempt }],
       deadlineMs,
     };
+    if (this.#isDraining) return this.#respond(request, { kind: 'refused', reason: 'notLeader' });
     if (isFull) return this.#respond(request, { kind: 'refused', reason: 'overloaded' });
+    this.#pendingCount.begin();
     this.#pending.set(request, true);
     if (known === undefined) this.#commands.set(key, request);
     this.#earliestDeadlineMs = Math.min(this.#earliestDeadlineMs, deadlineMs);
@@ -149,6 +157,14 @@ export class ForwardedRequests<Command, Result> {
     }
   }
 
+  /** Rejects new requests, and resolves when the pending ones have ended. */
+  async drain(): Promise<void> {
+    this.#isDraining = true;
+    const cancel = this.#options.clock.after(maxDrainMs, () => this.stop());
+    await this.#pendingCount.whenZero();
+    cancel();
+  }
+
   /** Ends all requests when the replica stops. */
   stop(): void {
     for (const request of [...this.#pending.keys()]) this.#abandon(request, 'stopped');
@@ -165,6 +181,7 @@ export class ForwardedRequests<Command, Result> {
     if (this.#commands.get(key) === request) this.#commands.delete(key);
     if (request.isLarge && outcome.kind === 'done') this.#recordAnswered(request);
     this.#respond(request, outcome);
+    this.#pendingCount.end();
   }
 
   #recordAnswered({ from, key }: ForwardedRequest): void {

@@ -21,6 +21,7 @@ import { ForwardedRequests } from './forwarded-requests.ts';
 import type { MachineLoad } from './observer.ts';
 import type { Operation, Outcome } from './operation.ts';
 import { LoadShedder } from './overload/load-shedder.ts';
+import { PendingCount } from './pending-count.ts';
 import {
   defaultMaxOpenRequests,
   defaultTickMs,
@@ -67,6 +68,9 @@ export class Replica<Command, Query, Result> {
   readonly #applyLag: ApplyLag;
   /** The last time that a large message was known to be in transit on any link. */
   #lastSlowTransferMs = Number.NEGATIVE_INFINITY;
+  /** The operations of this node's clients, without internal commands. */
+  readonly #pendingCount = new PendingCount();
+  #leaving: Promise<void> | null = null;
   #isDrainDue = false;
   #isStopped = false;
   #stopReason: string | null = null;
@@ -230,16 +234,19 @@ export class Replica<Command, Query, Result> {
   ): Promise<Outcome<Result>> {
     const { clock, observer, isInternal } = this.#options;
     const startMs = clock.now();
+    const isExempt = operation.kind === 'command' && isInternal?.(operation.command);
+    if (!isExempt) this.#pendingCount.begin();
     return new Promise((resolve) => {
       const settle = (outcome: Outcome<Result>): void => {
         resolve(outcome); // resolve first, in case the observer throws
+        if (!isExempt) this.#pendingCount.end();
         observer?.onAnswered?.(operation.kind, outcome, clock.now() - startMs);
       };
-      if (this.#isStopped) return settle({ kind: 'refused', reason: 'stopped' });
+      if (this.#isStopped || (this.#leaving !== null && !isExempt))
+        return settle({ kind: 'refused', reason: 'stopped' });
       if (this.#isFullFor(operation)) return settle({ kind: 'refused', reason: 'overloaded' });
       const [deadlineMs, latestMs] = [startMs + timeoutMs, startMs + Math.max(timeoutMs, limitMs)];
       const request = { operation, command: null, bytes, deadlineMs, latestMs, settle };
-      const isExempt = operation.kind === 'command' && isInternal?.(operation.command);
       if (this.#shedder === null || isExempt) this.#dispatch(request);
       else this.#shedder.submit(request, startMs);
     });
@@ -294,10 +301,22 @@ export class Replica<Command, Query, Result> {
     return this.#effects.machineLoad;
   }
 
-  /** Stops the node. A leader first tries to transfer leadership. */
+  /** Stops the node gracefully: calls `prepareToLeave`, and then `stop`. */
   async leave(): Promise<void> {
-    if (this.leader === this.#options.id) await this.transferLeadership();
+    await this.prepareToLeave();
     this.stop();
+  }
+
+  /**
+   * Refuses new operations as `stopped`, and waits for the pending ones. A leader then tries to transfer leadership,
+   * and finishes the commands that other nodes have forwarded to it. `stop` ends the wait.
+   */
+  prepareToLeave(): Promise<void> {
+    this.#leaving ??= this.#pendingCount.whenZero().then(async () => {
+      if (this.leader === this.#options.id) await this.transferLeadership();
+      await this.#forwarded.drain();
+    });
+    return this.#leaving;
   }
 
   /** Whether requests can make progress: a follower must be able to reach the leader, and a leader a quorum. */

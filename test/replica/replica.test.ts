@@ -378,3 +378,14 @@ test('commands batched by the gather hook share one append, including forwarded 
     ['done', 'done'],
   );
 });
+
+test('leave() finishes the pending operations, and refuses new ones', async () => {
+  const cluster = await withLeader(3);
+  const { replica } = leaderAndFollower(cluster).follower;
+  const pending = watch(replica.submit(add(1), 900));
+  void replica.leave();
+  assert.deepEqual(await replica.submit(add(2), 900), { kind: 'refused', reason: 'stopped' });
+  await cluster.clock.advance(100);
+  assert.equal(resultOf(pending()), 1);
+  assert.notEqual(replica.status().haltReason, null);
+});

@@ -7,7 +7,7 @@ import type { OptionKinds } from '../../common/options.ts';
 export interface TcpNetworkOptions {
   /**
    * The address of each node, including this one, as host:port. One that begins with `tcp://` is used
-   * without `tls`, so that TLS can be enabled one node at a time. A Unix socket is `unix://PATH`,
+   * without `tls`, for enabling TLS in a running cluster (docs/library/cluster.md#enable-tls). A Unix socket is `unix://PATH`,
    * or `unixs://PATH` to use `tls`.
    */
   readonly addresses: { readonly [node: string]: string };

@@ -86,6 +86,7 @@ test('peer TLS can be enabled by a rolling restart', async () => {
     const request = { ID: (await headerAt(members.ports[at])).member_id, peerURLs: [url] };
     while ((await post(members.ports[at], 'cluster/member/update', request)).status !== 200);
     await members.kill(at, 'SIGTERM');
+    await put(members.ports[(at + 1) % 3], `${at}`); // the other two members must form a quorum
     members.setFlags(at, '--listen-peer-urls', url, '--initial-advertise-peer-urls', url);
     await members.restart(at);
     await put(members.ports[at], `${at}`);

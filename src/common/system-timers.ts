@@ -14,3 +14,9 @@ export const systemTimers: Timers = {
     return () => clear(timer);
   },
 };
+
+/** Like `systemTimers.after`, but does not keep the process alive. */
+export function afterInBackground(ms: number, action: () => void): () => void {
+  const timer = set(action, ms).unref();
+  return () => clear(timer);
+}

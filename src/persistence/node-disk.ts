@@ -4,6 +4,7 @@ import fs from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
 import { awaitCallback } from '../common/await-callback.ts';
 import { checkOptionTypes } from '../common/options.ts';
+import { startThreadPoolWakeups } from '../common/thread-pool-wakeups.ts';
 import { DirectoryLock, lockHolder } from './directory-lock.ts';
 import type { Disk, DiskFile, ReadableFile } from './disk.ts';
 import { makeDirectories } from './make-directories.ts';
@@ -17,7 +18,7 @@ const lockFile = 'lock';
 
 /** Returns the PID of the process that holds the lock on a data directory, or null. */
 export function lockHolderOf(path: string): Promise<number | null> {
-  return lockHolder(join(path, lockFile));
+  return lockHolder(join(path, lockFile)).finally(startThreadPoolWakeups());
 }
 
 /** Called after each write that was made durable, for metrics. Times are in milliseconds. */
@@ -57,6 +58,7 @@ export function nodeDisk(
     throw new TypeError('neverWaits belongs in the options: nodeDisk(path, observer, options)');
   }
   let lock: DirectoryLock | null = null;
+  let stopWakeups = (): void => {};
   const directory = resolve(path);
   const at = (name: string): string => join(directory, name);
   const mayBlock = options.neverWaits !== true;
@@ -65,15 +67,21 @@ export function nodeDisk(
   return {
     path,
     async acquire() {
-      await createDirectory(directory);
-      lock = await DirectoryLock.acquire(at(lockFile), path);
+      stopWakeups();
+      stopWakeups = startThreadPoolWakeups();
+      try {
+        await createDirectory(directory);
+        lock = await DirectoryLock.acquire(at(lockFile), path);
+      } finally {
+        if (lock === null) stopWakeups();
+      }
     },
     checkLock() {
       lock?.check();
       return lock?.takeRepaired() ?? null;
     },
     async release() {
-      await lock?.release();
+      await lock?.release().finally(stopWakeups);
       lock = null;
     },
     list: () => fs.promises.readdir(directory),

@@ -107,6 +107,7 @@ const localRemedies = new Map([
     stateFile,
     [
       `Delete ${stateFile}: the other members have its contents. A single-member cluster gets new IDs.`,
+      'Do not delete it while other members have lost their data: they could then overwrite this copy.',
     ],
   ],
   [
@@ -137,6 +138,7 @@ function safeRecoveryLines({ memberCount, isStoreMember }: DirectoryExamination)
   if (memberCount === null && !isStoreMember) {
     return [
       `The safe way: ${replace}`,
+      'That is safe for only one node at a time, while a majority of the voters, not counting it, is intact.',
       'The other members send it everything that was committed. Keep this directory until then.',
     ];
   }

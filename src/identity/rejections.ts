@@ -56,7 +56,8 @@ export function clusterMismatch(
   if (fork === null) return null;
   return (
     `${peer} and ${node} have different histories, because ${fork}: a member has run on an older ` +
-    'copy of its directory. Keep the members of one history, and replace the others'
+    'copy of its directory. Back up all directories first, because each history may have writes that the other lacks. ' +
+    'Then keep the members of one history. If they are a majority, replace the others one at a time'
   );
 }
 

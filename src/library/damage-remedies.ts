@@ -1,6 +1,7 @@
 /** The advice that is included in reports of file corruption. */
 
 import { join } from 'node:path';
+import { whenSafeToReplace } from '../common/replacement-advice.ts';
 import { stateFile } from '../identity/index.ts';
 import { damagedFolder, maxHealingsPerDay } from '../startup/damaged-files.ts';
 import type { Repairability } from '../startup/repairability.ts';
@@ -14,6 +15,7 @@ export function remedyOf(repairability: Repairability, directory: string): strin
     case 'tooOften':
       return (
         `Replace the disk of this node, because it has repaired itself ${maxHealingsPerDay} times within 24 hours. ` +
+        `${whenSafeToReplace}. ` +
         `To allow another repair sooner, delete ${join(directory, damagedFolder)}`
       );
     case 'alone':
@@ -29,14 +31,14 @@ export function remedyOf(repairability: Repairability, directory: string): strin
     case 'dispensable':
       return (
         `Delete ${stateFile}, and start this node again. ` +
-        'No commands are lost, provided that the other nodes have their data'
+        'Do so only if the other nodes have their data, or there are none. No commands are lost then'
       );
     case 'unsupported':
-      return 'Replace this node. Automatic repair requires TcpNetwork, and state machine files that support it';
+      return `Automatic repair requires TcpNetwork, and state machine files that support it. Replace this node. ${whenSafeToReplace}`;
     case 'unknown':
       return (
         `Cannot verify that the files belong to this node. If they do, move ${directory} away, ` +
-        'and start the node with the option rejoinAs'
+        `and start the node with the option rejoinAs. ${whenSafeToReplace}`
       );
   }
 }

@@ -8,6 +8,7 @@ import {
   rejoinSetting,
   type Text,
 } from '../common/phrase.ts';
+import { whenSafeToReplace } from '../common/replacement-advice.ts';
 import { systemRemedy } from '../common/system-remedy.ts';
 import { pathIn, type ReadOnlyDisk } from './disk.ts';
 import { problemText, readWithRetries } from './file-damage.ts';
@@ -120,7 +121,8 @@ function adviceFor(problem: StoreProblem, directory: string, cause: unknown): Te
           operator: '`rejoinAs` (the store: `--rejoin`),',
           programmer: phrase`${rejoinSetting},`,
         }),
-        'or remove it from the membership and add it again with an empty directory. A single-node cluster needs a backup or a repair.',
+        `or remove it from the membership and add it again with an empty directory. ${whenSafeToReplace}.`,
+        'A single-node cluster needs a backup or a repair.',
         phrase`\`${raftwright} wal verify ${directory}\` shows what is readable and how to recover.`,
         'See docs/library/troubleshooting.md#when-a-node-refuses-to-start.',
       ]);

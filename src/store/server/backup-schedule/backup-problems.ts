@@ -4,6 +4,7 @@ import { VolumeTimeoutError } from '../../../common/auxiliary-volume.ts';
 import { formatDuration } from '../../../common/format-duration.ts';
 import { messageOf } from '../../../common/message-of.ts';
 import { bareSetting, phrase, setting, type Text } from '../../../common/phrase.ts';
+import { whenSafeToReplace } from '../../../common/replacement-advice.ts';
 import { systemCodeOf } from '../../../common/system-remedy.ts';
 import { isDiskFull } from '../../../persistence/disk.ts';
 import { damageOf } from '../../../persistence/file-damage.ts';
@@ -31,7 +32,8 @@ function remedyOf(error: unknown, directory: string): Text {
     return phrase`free up space on the disk of ${directory}, or lower ${setting('backup-keep')}: the disk needs room for that many backups plus one`;
   if (error instanceof VolumeTimeoutError || error instanceof BackupVerificationError)
     return phrase`check the disk or the file server of ${directory}, or choose another ${bareSetting('backup-dir')}`;
-  if (damageOf(error) !== null) return 'replace this member, because its data files are damaged';
+  if (damageOf(error) !== null)
+    return `replace this member, because its data files are damaged. ${whenSafeToReplace}`;
   if (code === 'EROFS')
     return `make ${directory} writable: mount it for writing, or add it to ReadWritePaths in systemd`;
   if (code === 'ENOENT')

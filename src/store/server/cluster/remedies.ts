@@ -9,6 +9,7 @@ import {
   type Text,
 } from '../../../common/phrase.ts';
 import { type FailureCode, PhrasedError } from '../../../common/phrased-error.ts';
+import { whenSafeToReplace } from '../../../common/replacement-advice.ts';
 import type { MemberFlags } from '../config/flags.ts';
 import type { Problem } from '../log/problems.ts';
 
@@ -56,7 +57,7 @@ export const memberRemovedError = (flags: MemberFlags): Error =>
   });
 
 export const replacementAdvice = (flags: MemberFlags): Text =>
-  phrase`remove ${flags.name} with "${etcdctl} member remove ID"; ${addAgainAdvice(flags)}`;
+  phrase`remove ${flags.name} with "${etcdctl} member remove ID"; ${addAgainAdvice(flags)}. ${whenSafeToReplace}`;
 
 /** The error for a member that has lost its vote or log entries. */
 export const lostDataError = (cause: string, flags: MemberFlags): Error =>

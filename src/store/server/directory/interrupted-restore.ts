@@ -14,7 +14,7 @@ export function checkNotInterrupted(path: string): void {
   if (!existsSync(join(path, interruptedMarker)) || existsSync(join(path, identityFile))) return;
   const remedy = isEtcdDirectory(path)
     ? "repeat the migration of etcd's data"
-    : 'empty the directory, and restore again';
+    : 'empty the directory, and restore again. Check first that you still have the backup, outside this directory';
   throw new DataError(
     `${path} contains an incomplete restore. If the restore is no longer running, ${remedy}`,
   );

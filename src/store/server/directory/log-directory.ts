@@ -13,6 +13,7 @@ import {
   setting,
 } from '../../../common/phrase.ts';
 import { PhrasedError } from '../../../common/phrased-error.ts';
+import { whenSafeToReplace } from '../../../common/replacement-advice.ts';
 import { shellQuote } from '../../../common/shell-quote.ts';
 import { openToRead } from '../../../persistence/disk.ts';
 import { changedText, damageOf, type FileDamage } from '../../../persistence/file-damage.ts';
@@ -120,7 +121,8 @@ function missingLogError(dataDir: string, walDir: string): Error {
       `the log of ${dataDir} is not in ${walDir}.`,
       phrase`Mount its disk, or start the member with the ${bareSetting('wal-dir')} that has it,`,
       `even if ${join(dataDir, logPointer)} is damaged.`,
-      phrase`If the log is lost, start the member with ${rejoinSetting}`,
+      'If the log is lost, the member can get a new copy of the data.',
+      phrase`${whenSafeToReplace}. To get the copy, start the member with ${rejoinSetting}`,
       `after moving these files away: ${quotedMemberFiles(dataDir)}`,
     ]),
   );
@@ -218,7 +220,8 @@ export async function placeLog(dataDir: string, walDir: string | null): Promise<
         joinPhrases([
           `${to} has a log that does not belong to ${dataDir}.`,
           phrase`Correct ${setting('data-dir')} or ${setting('wal-dir')}.`,
-          `If the data directory of that log was lost or replaced, move ${shellQuote(to)}/??????????.wal away`,
+          `If the data directory of that log was lost or replaced, move ${shellQuote(to)}/??????????.wal away,`,
+          'and keep those files until the cluster is healthy',
         ]),
       );
     }

@@ -2,6 +2,7 @@
 
 import { formatDuration } from '../../../common/format-duration.ts';
 import { formatSize } from '../../../common/format-size.ts';
+import { whenSafeToReplace } from '../../../common/replacement-advice.ts';
 import type { Finding, Report } from '../../api/doctor.ts';
 import type { ClusterView, MemberView } from './cluster-view.ts';
 import { isAbout } from './member-findings.ts';
@@ -125,7 +126,7 @@ export function corruptionFindings(
           severity,
           what: `${name} has a CORRUPT alarm, and refuses clients`,
           cause: 'its keys differ from those of a majority',
-          remedy: `check the member's disk and memory. With --rejoin, the member replaces its data automatically. Otherwise run "raftwright ctl member remove ${ID.toString(16)}", and add it again with an empty data directory`,
+          remedy: `check the member's disk and memory. With --rejoin, the member replaces its data automatically. Otherwise run "raftwright ctl member remove ${ID.toString(16)}", and add it again with an empty data directory. ${whenSafeToReplace}`,
         },
       ];
     }

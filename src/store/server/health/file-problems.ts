@@ -5,6 +5,7 @@
 
 import { join } from 'node:path';
 import { phrase, raftwright, rejoinSetting, type Text } from '../../../common/phrase.ts';
+import { whenSafeToReplace } from '../../../common/replacement-advice.ts';
 import { shellQuote } from '../../../common/shell-quote.ts';
 import { stateFile } from '../../../identity/index.ts';
 import { damageText } from '../../../persistence/file-damage.ts';
@@ -28,6 +29,7 @@ export function remedyOf(repairability: Repairability, flags: MemberFlags): Text
     case 'tooOften':
       return (
         `replace its disk, because it has repaired itself ${maxHealingsPerDay} times within 24 hours. ` +
+        `${whenSafeToReplace}. ` +
         `To allow another repair sooner, delete ${shellQuote(join(dataDir, damagedFolder))}`
       );
     case 'alone':
@@ -35,10 +37,10 @@ export function remedyOf(repairability: Repairability, flags: MemberFlags): Text
     case 'noMajority':
       return phrase`${rejoinSetting} needs three voters. If another member is rejoining, wait for it. If this member is running, add a third voter. If it cannot run, the other voter has all acknowledged writes: see "When a majority is lost" in docs/store/backup.md`;
     case 'dispensable':
-      return `delete ${shellQuote(join(dataDir, stateFile))}, and start it again. No writes are lost`;
+      return `delete ${shellQuote(join(dataDir, stateFile))}, and start it again. Do so only if the other members have their data, or there are none. No writes are lost then`;
     case 'unsupported':
     case 'unknown':
-      return phrase`move ${shellQuote(dataDir)} away, and start it with ${rejoinSetting}: too little data is left to identify its cluster. ${verify}`;
+      return phrase`move ${shellQuote(dataDir)} away, and start it with ${rejoinSetting}: too little data is left to identify its cluster. ${whenSafeToReplace}. ${verify}`;
   }
 }
 

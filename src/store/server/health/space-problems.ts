@@ -2,6 +2,7 @@
 
 import { formatSize } from '../../../common/format-size.ts';
 import { byAudience, ctl, phrase, rejoinSetting, type Text } from '../../../common/phrase.ts';
+import { whenSafeToReplace } from '../../../common/replacement-advice.ts';
 import type { Problem } from '../log/problems.ts';
 import type { Shortfall } from '../space/intake.ts';
 import type { Volume } from '../space/volume.ts';
@@ -70,6 +71,6 @@ export function cannotCatchUpProblem(volume: Volume, { kind, bytes }: Shortfall)
   return {
     what: "this member lacks disk space for the leader's tables, and cannot catch up",
     cause: `the member keeps its own SSTables until it has received all new ones, and ${shortfallText(volume, bytes)}`,
-    remedy: phrase`${addSpaceAdvice(volume)}. If the leader's SSTables would fit once this member's are deleted, stop this member, empty that directory, and start it with ${rejoinSetting}`,
+    remedy: phrase`${addSpaceAdvice(volume)}. If the leader's SSTables would fit once this member's are deleted, stop this member, empty that directory, and start it with ${rejoinSetting}. ${whenSafeToReplace}`,
   };
 }

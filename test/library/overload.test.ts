@@ -72,7 +72,7 @@ for (const operation of operations) {
     assert.deepEqual(new Set(outcomes), new Set(['done', 'refused overloaded']));
     assert.equal(stats.operations, outcomes.filter((name) => name === 'done').length);
     assert.ok(stats.operations > 3600, `${stats.operations} operations`);
-    assert.ok(clock.now() - stoppedMs < 500, `recovered after ${clock.now() - stoppedMs} ms`);
+    assert.ok(clock.now() - stoppedMs <= 1000, `recovered after ${clock.now() - stoppedMs} ms`);
   });
 }
 

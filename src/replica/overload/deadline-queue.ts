@@ -1,14 +1,10 @@
 /**
  * A queue that is bounded by waiting time. Clients are served round-robin, and each client's requests in order.
  *
- * Under overload, a plain queue grows until every request times out just after its work has begun. This one measures
- * its throughput while it has a backlog, and rejects the requests that cannot finish:
- *
- * - on arrival, if the predicted completion time is after the deadline;
- * - while queued, once the remaining time is less than the service time.
- *
- * A burst is therefore absorbed as long as its deadlines allow. A rejection signals overload. Until rejections stop,
- * the queue is kept short, because a longer one would only add latency.
+ * Under overload, a plain queue grows until every request times out just after its work has begun. This one drops a
+ * request that has waited so long that it could not finish anyway: more than half of its timeout has passed, and the
+ * rest is shorter than the service time of the requests before it. It rejects nothing on arrival, because no prediction
+ * can tell a lasting overload from a burst or a stall. An empty queue remembers nothing.
  */
 
 import { Fifo } from '../../common/fifo.ts';
@@ -17,15 +13,18 @@ import type { Cancel, Clock } from '../clock.ts';
 export interface QueuedRequest {
   /** Any value that identifies the client. Null for the node's own requests, which go first and are never shed. */
   readonly client: unknown;
-  /** The request's amount of work, in the same unit as the `cost` passed to `recordServed`. */
+  /** The request's amount of work. */
   readonly cost: number;
   /** When the client began to wait. */
   readonly startMs: number;
+  /** May be infinite. */
   readonly deadlineMs: number;
   /** The extended deadline that applies while large messages are transferring slowly; see `Replica.submit`. */
   readonly latestMs: number;
   /** Whether the client has cancelled the request. */
   readonly call?: { readonly isOver?: boolean };
+  /** Whether the request keeps its place until its deadline. Called only if it would otherwise be shed. */
+  readonly isEssential?: () => boolean;
 }
 
 /**
@@ -47,23 +46,8 @@ export interface DeadlineQueueOptions<Item> {
   readonly slowUntilMs?: () => number;
 }
 
-/** During overload, a request is rejected if its predicted wait exceeds this fraction of its timeout. */
-const overloadWaitFraction = 1 / 8;
-
-/** The queue stops counting as overloaded after this long without rejecting a request. */
-const overloadEndMs = 1000;
-
-/** The throughput estimate is trusted after a backlog has lasted for this fraction of a request's timeout. */
-const warmUpFraction = 1 / 4;
-
-/** The throughput is averaged over about this time. */
-const averagingMs = 4000;
-
-/**
- * A factor with two uses. It is the safety margin for variation in service times, and two timeouts count as similar if
- * they differ by at most this factor.
- */
-const tolerance = 1.5;
+/** The safety factor for variation in service times. */
+const serviceMargin = 1.5;
 
 /** The minimum interval between expensive checks: scans for expired items, and `slowUntilMs`, which scans the log. */
 const pollMs = 10;
@@ -78,16 +62,6 @@ interface Flow<Item> {
   cost: number;
 }
 
-/** Throughput measurements for a period during which requests have been waiting in the queue. */
-interface Backlog {
-  readonly startMs: number;
-  /** The start of the measurement window that `servedCost` covers. */
-  measuredFromMs: number;
-  servedCost: number;
-  /** How long the last request took after it had left the queue. */
-  serviceMs: number;
-}
-
 export class DeadlineQueue<Item extends QueuedRequest> {
   readonly #options: DeadlineQueueOptions<Item>;
   readonly #internalFlow: Flow<Item> = { client: null, items: new Fifo(), cost: 0 };
@@ -96,12 +70,11 @@ export class DeadlineQueue<Item extends QueuedRequest> {
   readonly #turns = new Fifo<Flow<Item>>();
   /** The cost that the current client may still dequeue in its round-robin turn, or null before the turn begins. */
   #remainingTurnCost: number | null = null;
-  #backlog: Backlog | null = null;
   /**
-   * When a request was last rejected as overloaded, and the longest timeout among recently rejected requests.
-   * Rejecting a request with a much shorter timeout updates neither field.
+   * The service times of the last two requests that ran one after the other, and when the second finished. The shorter
+   * time counts, because a single long one may have included a stall.
    */
-  #lastRejection = { atMs: Number.NEGATIVE_INFINITY, timeoutMs: 0 };
+  #service = { previousMs: 0, lastMs: 0, endMs: Number.NEGATIVE_INFINITY };
   #slowness = { checkedMs: Number.NEGATIVE_INFINITY, isSlow: false };
   #timer: { readonly dueMs: number; readonly cancel: Cancel } | null = null;
   #size = 0;
@@ -120,12 +93,10 @@ export class DeadlineQueue<Item extends QueuedRequest> {
     return this.#cost;
   }
 
-  /** Enqueues an item, or rejects it immediately if its predicted wait is too long. */
   add(item: Item): void {
     const nowMs = this.#options.clock.now();
-    if (this.#size === 0 && !this.#isOverloaded(nowMs)) this.#backlog = null;
-    if (this.#size > 0 && this.#wouldWaitTooLong(item, nowMs))
-      return this.#drop(item, 'overloaded', nowMs);
+    if (this.#size === 0)
+      this.#service = { previousMs: 0, lastMs: 0, endMs: Number.NEGATIVE_INFINITY };
     this.#push(this.#flowOf(item.client), item);
     this.#expireAt(halfwayOf(item), nowMs);
   }
@@ -155,26 +126,17 @@ export class DeadlineQueue<Item extends QueuedRequest> {
       }
       if (flow !== this.#internalFlow) this.#useTurn(flow, isSkipped ? null : item);
       if (this.#size === 0) this.#cancelTimer();
-      if (reason !== null) this.#drop(item, reason, nowMs);
+      if (reason !== null) this.#options.onDrop(item, reason);
       else if (!isSkipped) return item;
     }
     return null;
   }
 
-  /** Updates the throughput estimate with a request that finished `serviceMs` after it was dequeued. */
-  recordServed(cost: number, serviceMs: number): void {
-    const nowMs = this.#options.clock.now();
-    const backlog = this.#backlog;
-    if (backlog === null) {
-      if (this.#size > 0)
-        this.#backlog = { startMs: nowMs, measuredFromMs: nowMs, servedCost: 0, serviceMs };
-      return;
-    }
-    backlog.serviceMs = serviceMs;
-    backlog.servedCost += cost;
-    if (nowMs - backlog.measuredFromMs < averagingMs) return;
-    backlog.measuredFromMs = (backlog.measuredFromMs + nowMs) / 2;
-    backlog.servedCost /= 2;
+  /** Records that a request has finished `serviceMs` after it was dequeued. */
+  recordServed(serviceMs: number): void {
+    const endMs = this.#options.clock.now();
+    if (endMs - serviceMs < this.#service.endMs) return;
+    this.#service = { previousMs: this.#service.lastMs, lastMs: serviceMs, endMs };
   }
 
   /** An item's total timeout, measured from its start time. */
@@ -188,54 +150,14 @@ export class DeadlineQueue<Item extends QueuedRequest> {
     return this.#slowness.isSlow;
   }
 
-  #isOverloaded(nowMs: number): boolean {
-    return nowMs - this.#lastRejection.atMs < overloadEndMs;
-  }
-
-  /**
-   * Returns the throughput measurements used to decide whether to shed this item. Returns null if they are not reliable
-   * yet, or if the item is an internal request, which is never shed.
-   */
-  #backlogFor({ client, startMs, deadlineMs }: Item, nowMs: number): Backlog | null {
-    const backlog = this.#backlog;
-    if (backlog === null || backlog.servedCost === 0 || client === null) return null;
-    return nowMs - backlog.startMs >= warmUpFraction * (deadlineMs - startMs) ? backlog : null;
-  }
-
-  #wouldWaitTooLong(item: Item, nowMs: number): boolean {
-    const backlog = this.#backlogFor(item, nowMs);
-    if (backlog === null) return false;
-    // Estimate the work ahead of this item. Before the item is reached, round-robin serves each client up to about as
-    // much work as this item's client has queued.
-    const clientCost = (this.#flows.get(item.client)?.cost ?? 0) + item.cost;
-    const costAhead = Math.min(this.#cost, clientCost * this.#flows.size);
-    const waitMs = (costAhead * (nowMs - backlog.measuredFromMs)) / backlog.servedCost;
-    const timeoutMs = this.timeoutOf(item, nowMs);
-    // Apply the stricter overload limit only if a request with a similar or longer timeout was rejected recently.
-    const isOverloaded =
-      this.#isOverloaded(nowMs) && timeoutMs <= tolerance * this.#lastRejection.timeoutMs;
-    if (isOverloaded && waitMs > overloadWaitFraction * timeoutMs) return true;
-    return nowMs + waitMs + backlog.serviceMs > item.startMs + timeoutMs;
-  }
-
   #dropReason(item: Item, nowMs: number): DropReason | null {
     if (item.call?.isOver) return 'timedOut';
     if (nowMs < halfwayOf(item)) return null;
     const remainingMs = item.startMs + this.timeoutOf(item, nowMs) - nowMs;
-    const backlog = this.#backlogFor(item, nowMs);
-    if (backlog !== null && remainingMs <= tolerance * backlog.serviceMs) return 'overloaded';
-    return remainingMs <= 0 ? 'timedOut' : null;
-  }
-
-  #drop(item: Item, reason: DropReason, nowMs: number): void {
-    if (reason === 'overloaded') this.#recordRejection(this.timeoutOf(item, nowMs), nowMs);
-    this.#options.onDrop(item, reason);
-  }
-
-  #recordRejection(timeoutMs: number, nowMs: number): void {
-    const maxTimeoutMs = this.#isOverloaded(nowMs) ? this.#lastRejection.timeoutMs : 0;
-    if (tolerance * timeoutMs < maxTimeoutMs) return;
-    this.#lastRejection = { atMs: nowMs, timeoutMs: Math.max(timeoutMs, maxTimeoutMs) };
+    if (remainingMs <= 0) return 'timedOut';
+    const { previousMs, lastMs } = this.#service;
+    const isTooLate = remainingMs <= serviceMargin * Math.min(previousMs, lastMs);
+    return isTooLate && item.client !== null && !item.isEssential?.() ? 'overloaded' : null;
   }
 
   #flowOf(client: unknown): Flow<Item> {
@@ -318,7 +240,7 @@ export class DeadlineQueue<Item extends QueuedRequest> {
     this.#timer = null;
     this.#expireAt(Math.max(nextMs, nowMs + this.#size / scannedPerMs), nowMs);
     // Call `onDrop` last, because it may add items.
-    for (const [item, reason] of dropped) this.#drop(item, reason, nowMs);
+    for (const [item, reason] of dropped) this.#options.onDrop(item, reason);
   }
 }
 

@@ -19,14 +19,16 @@ function setUp({ isStalled = false, slowUntilMs = 0 } = {}) {
     request.tookMs = clock.now() - request.startMs;
   };
   const queue = new DeadlineQueue<Request>({ clock, onDrop: end, slowUntilMs: () => slowUntilMs });
+  const server = { serviceMs };
   let isBusy = isStalled;
   const serve = (): void => {
     const request = isBusy ? null : queue.take();
     if (request === null) return;
     isBusy = true;
-    clock.after(serviceMs, () => {
+    const takenMs = clock.now();
+    clock.after(server.serviceMs, () => {
       end(request, clock.now() <= request.deadlineMs ? 'done' : 'late');
-      queue.recordServed(1, serviceMs);
+      queue.recordServed(clock.now() - takenMs);
       isBusy = false;
       serve();
     });
@@ -51,7 +53,7 @@ function setUp({ isStalled = false, slowUntilMs = 0 } = {}) {
     cancel();
     return requests;
   };
-  return { clock, queue, send, burst, flood };
+  return { clock, queue, server, send, burst, flood };
 }
 
 const outcomesOf = (requests: readonly Request[]): unknown[] =>
@@ -67,25 +69,66 @@ test('DeadlineQueue serves an entire burst that needs 95 % of the request timeou
 });
 
 for (const factor of [2, 6]) {
-  test(`at ${factor} times its capacity, DeadlineQueue maintains goodput and rejects excess requests on arrival`, async () => {
+  test(`at ${factor} times its capacity, DeadlineQueue maintains goodput and begins no request too late`, async () => {
     const { clock, flood } = setUp();
-    const onset = await flood(factor, 3000);
-    const steady = await flood(factor, 10_000);
-    await clock.advance(200);
-    assert.deepEqual(outcomesOf([...onset, ...steady]), ['done', 'overloaded']);
-    assert.ok(steady.filter(({ outcome }) => outcome === 'done').length >= 990);
-    for (const { outcome, tookMs = 0 } of steady)
-      assert.ok(tookMs <= (outcome === 'done' ? 150 : 0));
+    const requests = await flood(factor, 10_000);
+    await clock.advance(1000);
+    assert.deepEqual(outcomesOf(requests), ['done', 'overloaded']);
+    assert.ok(requests.filter(({ outcome }) => outcome === 'done').length >= 1000);
   });
 }
 
-test('DeadlineQueue absorbs bursts again after an overload has ended', async () => {
-  const { clock, burst, flood } = setUp();
+test('DeadlineQueue absorbs bursts again as soon as it is empty after an overload', async () => {
+  const { clock, queue, burst, flood } = setUp();
   await flood(6, 3000);
-  await clock.advance(1000);
+  while (queue.size > 0) await clock.advance(1);
   const requests = burst(95, 1000);
   await clock.advance(1000);
   assert.deepEqual(outcomesOf(requests), ['done']);
+});
+
+test('DeadlineQueue serves all periodic bursts once a slow server has recovered', async () => {
+  const { clock, server, burst } = setUp();
+  const bursts = async (count: number): Promise<Request[]> => {
+    const requests: Request[] = [];
+    for (let left = count; left > 0; left--) {
+      requests.push(...burst(30, 1000));
+      await clock.advance(500);
+    }
+    return requests;
+  };
+  for (const _ of ['first fault', 'second fault']) {
+    server.serviceMs = 200;
+    assert.ok(outcomesOf(await bursts(16)).includes('overloaded'));
+    server.serviceMs = serviceMs;
+    await bursts(2);
+    const requests = await bursts(20);
+    await clock.advance(1000);
+    assert.deepEqual(outcomesOf(requests), ['done']);
+  }
+});
+
+test('DeadlineQueue rejects no request whose deadline outlasts a stall', async () => {
+  const { clock, server, send, burst } = setUp();
+  const requests = burst(10, 1000);
+  await clock.advance(3 * serviceMs + 1);
+  server.serviceMs = 700;
+  await clock.advance(serviceMs);
+  server.serviceMs = serviceMs;
+  const cancel = clock.every(5 * serviceMs, () => requests.push(send(1000)));
+  await clock.advance(2000);
+  cancel();
+  await clock.advance(1000);
+  assert.deepEqual(outcomesOf(requests), ['done']);
+});
+
+test('under overload, DeadlineQueue serves essential requests and those without a deadline', async () => {
+  const { send, flood } = setUp();
+  await flood(6, 2000);
+  const requests = [send(1000, { isEssential: () => true }), send(Number.POSITIVE_INFINITY)];
+  const shed = send(1000);
+  await flood(6, 2000);
+  assert.deepEqual([outcomesOf(requests), shed.outcome], [['done'], 'overloaded']);
 });
 
 test("a flood from one client does not shed other clients' requests or those with long timeouts", async () => {

@@ -4,7 +4,7 @@
  *
  * As in LevelDB's `BuildBatchGroup`, the writes that arrive while a batch is in flight form the next batch. A full
  * batch is sent immediately, unless the log already has as many pending entries as the cluster can apply promptly.
- * Under such backpressure, writes that would wait too long are rejected (load shedding): see replica/overload.
+ * Under such backpressure, writes that have waited too long are rejected (load shedding): see replica/overload.
  */
 
 import type { Clock, MachineLoad, Outcome } from '../../../replica/index.ts';
@@ -14,6 +14,7 @@ import { type Lane, Lanes } from '../../../replica/overload/lanes.ts';
 import { sizeClassOf } from '../../../replica/send-queues.ts';
 import type { Thresholds } from '../../tuning/thresholds.ts';
 import { batchOf, resultsIn } from '../machine/batch.ts';
+import { isRelease } from './releases.ts';
 
 export interface WriteBatchesOptions {
   /** Replicates a command. `bytes` is its cost for flow control. */
@@ -94,6 +95,7 @@ export class WriteBatches {
       deadlineMs: nowMs + timeoutMs,
       latestMs: nowMs + Math.max(timeoutMs, limitMs),
       call,
+      isEssential: () => isRelease(command),
       command,
       done,
     };

@@ -4,9 +4,9 @@ import type { UnaryCall } from '../../../rpc/grpc/server.ts';
 import { apiError } from '../../api/errors.ts';
 import { compactionRequest, deleteRangeRequest, rangeRequest } from '../../api/kv.ts';
 import { checkKey, checkPut, checkRange, checkTxn } from '../../mvcc/checks.ts';
-import type { PutRequest } from '../../mvcc/requests.ts';
 import { type CommandKind, commandKinds } from '../machine/commands.ts';
 import {
+  hasPut,
   type ReceivedOperation,
   type ReceivedTxn,
   receivedPut,
@@ -121,13 +121,6 @@ export function kvService(
       });
     }),
   };
-}
-
-function hasPut({ success, failure }: ReceivedTxn, matches: (put: PutRequest) => boolean): boolean {
-  const has = ({ requestPut, requestTxn }: ReceivedOperation): boolean =>
-    (requestPut !== undefined && matches(requestPut)) ||
-    (requestTxn !== undefined && hasPut(requestTxn, matches));
-  return success.some(has) || failure.some(has);
 }
 
 function isReadOnly({ success, failure }: ReceivedTxn): boolean {

@@ -1,10 +1,9 @@
-/** Limits concurrent reads. Each running read holds a slot; other reads wait in a queue until their deadline. */
+/** Limits concurrent reads. Each running read holds a slot; other reads wait in a queue until their deadline, if they have one. */
 
 import type { Clock } from '../../../replica/index.ts';
 import { DeadlineQueue, type QueuedRequest } from '../../../replica/overload/deadline-queue.ts';
 import type { UnaryCall } from '../../../rpc/grpc/server.ts';
 import { callBytes, type MemoryAccount } from '../../../rpc/memory-shares.ts';
-import { requestTimeoutMs, slowRequestMs } from '../member/member.ts';
 
 type Caller = Pick<UnaryCall, 'account' | 'timeoutMs' | 'elapsedMs' | 'isOver'>;
 
@@ -60,11 +59,8 @@ export class ReadSlots {
   acquire(call: Caller): Promise<Release> {
     const { account, timeoutMs, elapsedMs = 0 } = call;
     if (!account.requests.take(callBytes)) return Promise.reject(account.refuse());
-    const nowMs = this.#clock.now();
-    const startMs = nowMs - elapsedMs;
-    const deadlineMs = Number.isFinite(timeoutMs)
-      ? Math.min(startMs + timeoutMs, nowMs + slowRequestMs)
-      : nowMs + requestTimeoutMs;
+    const startMs = this.#clock.now() - elapsedMs;
+    const deadlineMs = startMs + timeoutMs;
     const times = { startMs, deadlineMs, latestMs: deadlineMs };
     return new Promise((resolve, reject) =>
       this.#waiting.add({ client: account, cost: 1, call, resolve, reject, ...times }),
@@ -86,7 +82,7 @@ export class ReadSlots {
       const heldMs = this.#clock.now() - startMs;
       if (this.#isAdaptive) this.#adapt(Math.max(runningAtStart, this.#running), heldMs, timeoutMs);
       this.#count(account, -1);
-      this.#waiting.recordServed(1, heldMs);
+      this.#waiting.recordServed(heldMs);
       this.#admit();
     };
   }

@@ -26,3 +26,14 @@ export const receivedTxn: MessageType<ReceivedTxn> = txnRequest.with({
   success: repeated(message(2, () => operation)),
   failure: repeated(message(3, () => operation)),
 });
+
+/** Whether any branch of a transaction has a matching put. */
+export function hasPut(
+  { success, failure }: ReceivedTxn,
+  matches: (put: PutRequest) => boolean,
+): boolean {
+  const has = ({ requestPut, requestTxn }: ReceivedOperation): boolean =>
+    (requestPut !== undefined && matches(requestPut)) ||
+    (requestTxn !== undefined && hasPut(requestTxn, matches));
+  return success.some(has) || failure.some(has);
+}

@@ -40,6 +40,8 @@ export const slowRequestMs = 60_000;
 /** The part of the request timeout that etcd allows for queueing and disk I/O, in milliseconds. */
 const queueAndDiskMs = 5000;
 
+const timedOut = { kind: 'refused', reason: 'timedOut' } as const;
+
 /** Hashes names to an etcd-style 64-bit member or cluster ID. Never 0. */
 export function idOf(...names: readonly string[]): bigint {
   return createHash('sha256').update(names.join('\0')).digest().readBigUInt64BE() | 1n;
@@ -263,7 +265,10 @@ export class Member {
           )
         : sent;
     const onEnd = this.#onCommand?.(kind, command.subarray(command.length - request.length), call);
-    this.#writes.add(command, this.#waitOf(call), call, (outcome) => {
+    this.#writes.add(command, this.#waitOf(call), call, (queued) => {
+      // A client that would have waited longer than the member's own timeout gets etcd's error for that timeout.
+      const isShed = queued.kind === 'refused' && queued.reason === 'overloaded';
+      const outcome = isShed && call.timeoutMs > this.timeoutMs ? timedOut : queued;
       account.requests.release(bytes);
       if (outcome.kind === 'done')
         this.#acknowledgedIndex = Math.max(this.#acknowledgedIndex, outcome.index);

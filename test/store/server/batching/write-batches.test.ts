@@ -10,6 +10,7 @@ import {
   type PutRequest,
   putRequest,
   putResponse,
+  requestOp,
   txnRequest,
 } from '../../../../src/store/api/kv.ts';
 import { leaseGrantRequest, leaseRequest } from '../../../../src/store/api/lease.ts';
@@ -180,7 +181,7 @@ test('a write is not proposed if it was cancelled, or its deadline passed before
   assert.deepEqual([await expired, await sizes()], [timedOut, [1]]);
 });
 
-test('while applying the log falls behind, new writes are queued instead of proposed, and excess writes are rejected', async () => {
+test('while applying the log falls behind, new writes are queued instead of proposed', async () => {
   const { log, time, put, sizes } = setUp({ applyDelayMs: 400 });
   const from = { timeoutMs: 2000, account: admitClient(clientsOf()) };
   for (let count = 0; count < 1000; count++) void put({ key: 'a' }, from);
@@ -191,8 +192,50 @@ test('while applying the log falls behind, new writes are queued instead of prop
   }
   const logged = await sizes();
   assert.ok((logged.at(-1) as number) < 20 && logged.length <= 8, logged.join());
-  for (let count = 0; count < 500; count++) void put({ key: 'a' }, from);
-  assert.equal(await put({ key: 'b' }, from), 'etcdserver: too many requests');
+});
+
+/** Submits a command behind more puts than the log can take before their deadline, and returns its outcome. */
+async function underOverload(
+  kind: CommandKind,
+  request: Uint8Array,
+  timeoutMs: number,
+): Promise<unknown> {
+  const { member, log, time, put, sizes } = setUp({ applyDelayMs: 400 });
+  const from = { timeoutMs, account: admitClient(clientsOf()) };
+  for (let count = 0; count < 2000; count++) void put({ key: 'a' }, from);
+  let outcome: unknown = null;
+  const fail: RequestContext['fail'] = ({ message }) => {
+    outcome = message;
+  };
+  member.command(kind, request, { ...from, fail }, () => {
+    outcome = 'done';
+  });
+  for (let committed = 0; outcome === null; committed++) {
+    await sizes();
+    time.ms += 150;
+    log[committed]?.commit();
+  }
+  return outcome;
+}
+
+test("an excess write is rejected, or gets etcd's timeout error if its client would wait longer than the member", async () => {
+  const request = putRequest.encode({ key: 'b' });
+  assert.equal(
+    await underOverload(commandKinds.put, request, 2000),
+    'etcdserver: too many requests',
+  );
+  assert.equal(await underOverload(commandKinds.put, request, Number.POSITIVE_INFINITY), timedOut);
+});
+
+test('deletions and lease revocations are never shed', async () => {
+  const requestDeleteRange = deleteRangeRequest.create({ key: 'lock' });
+  const resign = txnRequest.encode({ success: [requestOp.create({ requestDeleteRange })] });
+  const outcomes = [
+    await underOverload(commandKinds.delete, deleteRangeRequest.encode(requestDeleteRange), 2000),
+    await underOverload(commandKinds.txn, resign, 2000),
+    await underOverload(commandKinds.leaseRevoke, leaseRequest.encode({ ID: 7n }), 2000),
+  ];
+  assert.deepEqual(outcomes, ['done', 'done', 'etcdserver: requested lease not found']);
 });
 
 test('a small write does not overtake a medium one that was sent just before it', async () => {

@@ -44,12 +44,14 @@ function setUp(answersBytes = 8 * 2 ** 20) {
   return { clock, clients, events, callOf, run, longFor: longRead };
 }
 
-test('long reads beyond the concurrency limit wait or are rejected, and do not delay short reads', async () => {
+test('long reads beyond the concurrency limit wait until their deadline, if any, and do not delay short reads', async () => {
   const { clock, events, callOf, run, longFor: longRead } = setUp();
-  for (const name of 'abcde') run(name, callOf(), longRead(5000));
+  for (const name of 'abcd') run(name, callOf(), longRead(50_000));
+  run('limited', { ...callOf(), timeoutMs: 80_000 }, longRead(50_000));
+  run('e', callOf(), longRead(50_000));
   run('short', callOf(), async () => {});
-  await clock.advance(20_000);
-  assert.deepEqual(events, ['short', 'a', 'b', `e: ${tooMany}`, 'c', 'd']);
+  await clock.advance(200_000);
+  assert.deepEqual(events, ['short', 'a', 'b', `limited: ${tooMany}`, 'c', 'd', 'e']);
 });
 
 test('a long read is not blocked by the reads of slow clients, and does not delay short reads', async () => {

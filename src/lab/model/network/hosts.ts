@@ -47,7 +47,7 @@ export class Hosts {
   readonly #redirects = new Map<string, string>();
   /** One `Wire` for each direction of each link, keyed by the sender's and receiver's addresses. */
   readonly #wires = new Map<string, Wire>();
-  #isolated: ReadonlySet<string> = new Set();
+  #isolated: ReadonlySet<string> | 'each' = new Set();
 
   /** @param latencyMs the mean delay of a packet, in addition to the delay of its link */
   constructor(clock: Clock, random: Random, latencyMs: number, links: LinkOptions = {}) {
@@ -175,6 +175,7 @@ export class Hosts {
   }
 
   #isCut(a: Pick<Host, 'address'>, b: Host): boolean {
+    if (this.#isolated === 'each') return a.address !== b.address;
     return this.#isolated.has(a.address) !== this.#isolated.has(b.address);
   }
 
@@ -192,6 +193,12 @@ export class Hosts {
   partition(addresses: readonly string[]): void {
     this.#isolated = new Set(addresses);
     this.#silenceAll(({ dialer, acceptor }) => acceptor !== null && this.#isCut(dialer, acceptor));
+  }
+
+  /** Isolates each host from all others, until the next call of `partition`. */
+  partitionAll(): void {
+    this.#isolated = 'each';
+    this.#silenceAll(({ acceptor }) => acceptor !== null);
   }
 
   /** Redirects an address to another host. A null target removes the redirect. */

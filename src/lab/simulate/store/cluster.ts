@@ -183,6 +183,12 @@ export class Cluster {
     };
   }
 
+  /** Isolates each member from all others. Returns a function that heals the partition. */
+  isolateAll(): () => void {
+    this.#hosts.partitionAll();
+    return () => this.#hosts.partition([]);
+  }
+
   breakDisk(rng: Rng): void {
     const machine = rng.pick(this.machines);
     const fault = rng.pick(['full', 'diskFailure', 'syncFailure', 'readFailure'] as const);

@@ -7,6 +7,8 @@ export const exemptions = {
   // Exemptions from the checks of client responses.
   unavailable: 'a call ends as UNAVAILABLE, so it may or may not take effect',
   overloaded: 'a request is rejected because of a memory limit or too many requests',
+  notRetriable:
+    'a call fails although its deadline outlasts the fault: its disk fails or is full, or it is a write whose outcome is unknown',
   troubled: 'a request or task fails on a member that is stopping, or whose disk is failing',
   unmeasured:
     'the database size or quota check is inexact while the size is being measured or changed',

@@ -16,7 +16,9 @@ import type { Machine } from './machine.ts';
 import { gracePeriodMs, outageMs, responseLimitMs, transferMs } from './network.ts';
 import { put, range } from './operations.ts';
 import { uncheckedCall } from './other-calls.ts';
+import { RetryingClient } from './retrying-client.ts';
 import { Rng } from './rng.ts';
+import { runSteadyLoad } from './steady-load.ts';
 import { type Fault, faults, type Replacement, type TransientFault } from './transient-faults.ts';
 import { show } from './world.ts';
 
@@ -51,35 +53,44 @@ export class RecoveryTest {
     if (await world.until(() => false, this.#gracePeriodMs)) return;
     world.log(`a transient fault begins: ${show(fault)}`);
     if (fault.kind === 'a rolling replacement') await this.#replaceAll(fault);
-    else await this.#injectFault(fault);
+    else {
+      const victims = this.#victims(fault.target);
+      await this.#injectFault(fault, victims);
+      if (fault.repeats && world.violation === null) await this.#injectFault(fault, victims);
+    }
     await this.#awaitProblemsCleared();
   }
 
-  async #injectFault({ kind, target, restarts }: Fault): Promise<void> {
+  async #injectFault(fault: Fault, victims: readonly Machine[]): Promise<void> {
+    const { kind, target, restarts } = fault;
     const { world, plan } = this.#context;
     const { machines, activeFaults, elections } = this.#cluster;
-    const [victims, seed] = [this.#victims(target), this.#rng.seed()];
+    const seed = this.#rng.seed();
+    const hitsLeader = victims.some((machine) => machine === this.#cluster.leader);
     const { term, electionsWon } = elections;
     for (const machine of machines) machine.haltsAsLeader = 0;
     // A background I/O fault does not affect the members' data, so the checks are not relaxed for it unless members
     // also restart.
     const exempt = isBackgroundIoFault(kind) && !restarts ? [] : victims;
+    const isolate = (machine: Machine): (() => void) =>
+      target === 'all' ? this.#cluster.isolateAll() : this.#cluster.isolate(machine);
     const faultEnders = victims.flatMap((machine) => {
       world.log(`${machine.name} has ${kind}`);
-      const end =
-        kind === 'a partition'
-          ? this.#cluster.isolate(machine)
-          : faults[kind](machine, new Rng(seed));
+      const end = kind === 'a partition' ? isolate(machine) : faults[kind](machine, new Rng(seed));
       return exempt.includes(machine) ? [activeFaults.begin(machine.name), end] : end;
     });
     if (restarts) for (const machine of victims) this.#cluster.killAndRestart(machine, this.#rng);
-    const failoverMs = target === 'leader' ? this.#gracePeriodMs + plan.network.electionMs : 0;
+    const failoverMs = hitsLeader ? this.#gracePeriodMs + plan.network.electionMs : 0;
     const durationMs = this.#rng.pick([0.4, 3, 10]) * this.#gracePeriodMs;
-    const stopChecking = this.#checkService(victims, failoverMs);
+    // An isolated member cannot know that the others are isolated too, so it may leave service.
+    const isTotalPartition = kind === 'a partition' && target === 'all';
+    const stopChecking = isTotalPartition ? () => {} : this.#checkService(victims, failoverMs);
+    const finishChecks = this.#checkProtections(fault, durationMs);
     await this.#runClients(rules.minority, exempt, durationMs, failoverMs);
     stopChecking();
     world.log('the transient fault ends');
     for (const end of faultEnders) end();
+    await finishChecks();
     await this.#awaitReadiness();
     const [terms, leaders] = [elections.term - term, elections.electionsWon - electionsWon];
     // Allow an extra leader change if members restart, and at least one more if disk reads fail. In those cases, count
@@ -94,6 +105,30 @@ export class RecoveryTest {
         `the cluster went through ${terms} terms and ${leaders} leaders during ${kind}`,
       );
     world.reach(`a fault of ${target === 'all' ? 'all members' : 'one member'} passes`);
+  }
+
+  /**
+   * Checks that the members' protections fail no call needlessly, and end with the fault. Returns a function that
+   * completes the checks after the fault.
+   */
+  #checkProtections({ burst = 2 }: Fault, durationMs: number): () => Promise<void> {
+    const { world, plan, modelHistory } = this.#context;
+    const { machines } = this.#cluster;
+    // A member may have to receive all data again.
+    const recoveryMs = this.#gracePeriodMs + 2 * transferMs(plan.network, modelHistory.loggedBytes);
+    const recoveredMs = world.clock.now() + durationMs + recoveryMs;
+    const client = new RetryingClient(this.#context, machines, recoveredMs + this.#gracePeriodMs);
+    for (const share of [0, 0.2, 0.5, 0.9])
+      world.clock.after(share * durationMs, () => client.begin());
+    let isLoadOver = false;
+    world.clock.after(Math.max(0, durationMs - this.#gracePeriodMs), async () => {
+      await runSteadyLoad(this.#context, { machines, burst, recoveredMs });
+      isLoadOver = true;
+    });
+    return async () => {
+      await client.finish();
+      await this.#waitFor(rules.recovery, () => !isLoadOver && 'the steady load has not ended');
+    };
   }
 
   /**

@@ -10,6 +10,7 @@
  *     client.ts, watch-stream.ts, *-calls.ts       compare each response with the model
  *     network-liveness.ts, steady-clients.ts       check progress on slow links
  *     transient-faults.ts, recovery.ts             transient faults, from which members must recover fully
+ *     steady-load.ts, retrying-client.ts           check that protections end with the fault, and fail no call needlessly
  *     failover-client.ts                           checks that clients can fail over from a stalled member
  *     elections.ts, retransmissions.ts             detect unnecessary elections and retransmissions
  *     space-rules.ts, size-estimate.ts             check how members handle full disks

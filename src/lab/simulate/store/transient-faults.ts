@@ -40,6 +40,10 @@ export interface Fault {
   readonly target: 'leader' | 'follower' | 'learner' | 'all';
   /** Whether the affected members restart during the fault. */
   readonly restarts: boolean;
+  /** Whether the same members have the fault a second time, right after they have recovered. Default: false. */
+  readonly repeats?: boolean;
+  /** The size of the bursts in steady-load.ts. Default: 2. */
+  readonly burst?: number;
 }
 
 /** Replaces all members in turn, each as soon as the previous one reports that it is ready. */
@@ -63,12 +67,14 @@ export function generateTransientFault(rng: Rng): TransientFault {
   if (rng.chance(0.15))
     return {
       kind: 'a partition',
-      target: rng.pick(['leader', 'follower'] as const),
+      target: rng.pick(['leader', 'follower', 'all'] as const),
       restarts: false,
+      repeats: rng.chance(0.3),
     };
   return {
     kind: rng.pick(Object.keys(faults) as FaultKind[]),
     target: rng.pick(['leader', 'leader', 'follower', 'learner', 'all', 'all'] as const),
     restarts: rng.chance(0.25),
+    repeats: rng.chance(0.3),
   };
 }

@@ -19,6 +19,7 @@ import type { Disk } from '../persistence/disk.ts';
 import type { ScrubStep } from '../persistence/file-damage.ts';
 import { readIdentity } from '../persistence/identity.ts';
 import type { StoredLog } from '../persistence/log-store.ts';
+import { markLogForDiscard } from '../persistence/open-store.ts';
 import { asNodeId, hasQuorum, membersOf, type NodeId, type RaftView } from '../raft/index.ts';
 import type { Cancel, Clock, Observer, PeerMessage, Replica } from '../replica/index.ts';
 import type { Checkpoint, Gate, GatedConnection } from '../transport/gate.ts';
@@ -42,10 +43,10 @@ export interface GuardOptions {
   readonly createId: () => string;
   /**
    * Called when a node with a restored backup is admitted to a cluster that it has not bootstrapped. The callee must
-   * close the guard, discard the log, and then save this state. Omit it if a restored node can only ever reach
-   * nodes with the same backup. Such a node is rejected instead of replacing a member.
+   * restart the node: closing the guard discards the log. Omit it if a restored node can only ever reach nodes with the
+   * same backup. Such a node is rejected instead of replacing a member.
    */
-  readonly discardBackup?: (state: GuardState) => void;
+  readonly onBackupObsolete?: () => void;
   /** The role in which the node rejoins after data loss. If null, it waits for an operator. */
   readonly rejoinsAs: RejoinRole | null;
   /** Whether the OS chose this node's port, so that the node's former peers, if any, do not know its address. */
@@ -122,8 +123,8 @@ export class Guard implements Gate {
    * @throws StoreRefusal when cluster.json is corrupt
    */
   async load(log: StoredLog<unknown>): Promise<void> {
-    const { disk, onSaveFailed, discardBackup } = this.#options;
-    const mayDiscardBackup = discardBackup !== undefined;
+    const { disk, onSaveFailed, onBackupObsolete } = this.#options;
+    const mayDiscardBackup = onBackupObsolete !== undefined;
     const { store: directory } = await readIdentity(disk);
     const state = await readState(disk);
     const saver = new StateSaver(disk, state, (failure) => {
@@ -159,7 +160,9 @@ export class Guard implements Gate {
     this.#cancelReconcile();
     const { tracker, saver } = this.#loadedComponents;
     tracker.recordProgress(this.#core);
-    await saver.saveLast(tracker.state);
+    // The log must be empty before the directory belongs to the cluster.
+    if (tracker.stateWithoutBackup !== null) await markLogForDiscard(this.#options.disk);
+    await saver.saveLast(tracker.stateWithoutBackup ?? tracker.state);
   }
 
   /** Verifies cluster.json, and rewrites it if it is corrupt. Finish iterating before calling `close`. */
@@ -358,9 +361,8 @@ export class Guard implements Gate {
     this.#updateCheckpoints(isTick);
     for (const [peer, handshake] of handshakes) if (handshake) this.#advanceRejoin(peer, handshake);
     this.#report();
-    const { stateWithoutBackup } = tracker;
-    if (stateWithoutBackup !== null && this.#replica !== null)
-      this.#options.discardBackup?.(stateWithoutBackup);
+    if (tracker.stateWithoutBackup !== null && this.#replica !== null)
+      this.#options.onBackupObsolete?.();
   }
 
   /**

@@ -5,6 +5,7 @@
 
 import { check, count, type Fields, object } from '../raft/parsing/fields.ts';
 import { type Failure, parseFailure } from './errors.ts';
+import { isName } from './internal-commands.ts';
 
 export type ControlRequest =
   | {
@@ -74,8 +75,6 @@ function parseRequest({ kind, target, voters, learners }: Fields): ControlReques
   check(areNames(learners), 'learners must be an array of node names');
   return { kind, voters, learners };
 }
-
-const isName = (value: unknown): value is string => typeof value === 'string' && value !== '';
 
 const areNames = (value: unknown): value is readonly string[] =>
   Array.isArray(value) && value.every(isName);

@@ -4,7 +4,7 @@
  */
 
 import { Shutdown } from '../common/shutdown.ts';
-import type { Guard, GuardState, RepairApproval } from '../identity/index.ts';
+import type { Guard, RepairApproval } from '../identity/index.ts';
 import { FileStore, type LogStore } from '../persistence/index.ts';
 import { withLoadStep } from '../persistence/with-load-methods.ts';
 import type { RaftView } from '../raft/index.ts';
@@ -71,8 +71,7 @@ export interface IncarnationOptions<Query> extends SharedNodeParts<Query> {
   /** Called when the replica cannot continue. The callee must stop it. */
   readonly onHalted: (reason: string, cause?: unknown) => void;
   readonly onApproval: (approval: RepairApproval) => void;
-  /** See `GuardOptions`. */
-  readonly discardBackup: (state: GuardState) => void;
+  readonly onBackupObsolete: () => void;
   /** Called each time that the file monitor has polled the health of the node's files. */
   readonly onFilesChecked: () => void;
 }
@@ -137,7 +136,7 @@ export class Incarnation<Query> {
       clock,
       createId: host.createId,
       halt: options.onHalted,
-      discardBackup: options.discardBackup,
+      onBackupObsolete: options.onBackupObsolete,
       checkFiles: async () => this.monitor?.scrub.checkNow(),
     });
     this.monitor = new FileMonitor({
@@ -200,19 +199,17 @@ export class Incarnation<Query> {
 
   /** Makes loading the store check its contents, and restore the backup if it is empty. */
   #withStartup(store: LogStore<LoggedCommand>): LogStore<LoggedCommand> {
-    const { id, nodes, storage, machineVersion = 0, compareStates = true } = this.#options.node;
     const { registry } = this;
-    const starting = { ...this.#options, id, nodes, machineVersion, compareStates, registry };
     return withLoadStep(
       store,
       async (log, data) => {
         const snapshot =
           log.snapshot && (data ?? (await readSnapshotPrefix(store, log.snapshot.index)));
         registry.checkStored(snapshot, log.entries);
-        return initializedLog(store, log, starting);
+        return initializedLog(store, log, { ...this.#options, registry });
       },
       (error) => {
-        throw withDirectory(error, storage);
+        throw withDirectory(error, this.#options.node.storage);
       },
     );
   }

@@ -79,6 +79,6 @@ function isFingerprint(value: unknown): value is Fingerprint | null {
   );
 }
 
-function isName(value: unknown): value is string {
+export function isName(value: unknown): value is string {
   return typeof value === 'string' && value !== '';
 }

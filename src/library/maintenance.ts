@@ -48,6 +48,8 @@ export class Maintenance<Query> {
   #lastSubmittedIndex = 0;
   #comparedAtMs: number;
   #graceEndMs: number | null = null;
+  /** Whether this node has requested a snapshot of a state that began as its machine's own initial state. */
+  #hasEarlySnapshot = false;
 
   constructor(options: MaintenanceOptions<Query>) {
     this.#options = options;
@@ -108,6 +110,11 @@ export class Maintenance<Query> {
 
   #poll(replica: AnyReplica<Query>): void {
     if (this.#graceEndMs === null) this.#onCaughtUp(replica);
+    // The other nodes have since recorded an initial state, which replaces the one in the snapshot.
+    if (this.#hasEarlySnapshot && !this.#options.machine.dependsOnProgram) {
+      this.#hasEarlySnapshot = false;
+      replica.snapshotSoon();
+    }
     const { leader, membership, appliedIndex } = replica.status();
     // A diverged leader must step down, because its state machine computes the command results for all clients.
     if (leader === this.#options.id && this.#options.check.wrongState !== null) {
@@ -131,7 +138,8 @@ export class Maintenance<Query> {
     const logged = [...(machine.registry.comparison?.states.values() ?? [])];
     const isPlausible =
       logged.length === 0 || logged.some(({ hash }) => hash === check.localHash?.hash);
-    if (machine.dependsOnProgram && isPlausible) replica.snapshotSoon();
+    this.#hasEarlySnapshot = machine.dependsOnProgram && isPlausible;
+    if (this.#hasEarlySnapshot) replica.snapshotSoon();
   }
 
   /** Returns the leadership transfer target: the most up-to-date voter that is not known to have diverged. */

@@ -2,16 +2,10 @@
 
 import { join, resolve } from 'node:path';
 import { messageOf } from '../common/message-of.ts';
-import {
-  examineState,
-  type GuardState,
-  type RepairApproval,
-  writeState,
-} from '../identity/index.ts';
+import { examineState, type GuardState, type RepairApproval } from '../identity/index.ts';
 import type { HealableFiles, MachineFiles } from '../machine/machine.ts';
 import { identityFile } from '../persistence/identity.ts';
 import type { Disk } from '../persistence/index.ts';
-import { markLogForDiscard } from '../persistence/open-store.ts';
 import { segmentName, segmentNumbers } from '../persistence/segment-file.ts';
 import { isSnapshotFile } from '../persistence/snapshot-file.ts';
 import { DamagedFiles, damagedFolder } from '../startup/damaged-files.ts';
@@ -58,17 +52,6 @@ export class NodeDirectory {
   async guardState(): Promise<GuardState | null> {
     const state = await examineState(this.disk).catch(() => null);
     return state === null || 'problem' in state ? null : state;
-  }
-
-  /** Discards a log that holds only a restored backup, and then records that the node belongs to a cluster. */
-  async discardBackup(state: GuardState): Promise<void> {
-    await this.disk.acquire();
-    try {
-      await markLogForDiscard(this.disk);
-      await writeState(this.disk, state);
-    } finally {
-      await this.disk.release();
-    }
   }
 
   /**

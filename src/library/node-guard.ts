@@ -7,7 +7,7 @@ import type { CommonOptions } from './node-options.ts';
 
 export interface NodeGuardOptions
   extends Required<
-    Pick<GuardOptions, 'disk' | 'clock' | 'createId' | 'checkFiles' | 'discardBackup'>
+    Pick<GuardOptions, 'disk' | 'clock' | 'createId' | 'checkFiles' | 'onBackupObsolete'>
   > {
   /** Stops the node. */
   readonly halt: (reason: string) => void;
@@ -15,7 +15,7 @@ export interface NodeGuardOptions
 
 export function createGuard(
   { id, nodes, observer, rejoinAs }: CommonOptions,
-  { disk, clock, createId, checkFiles, discardBackup, halt }: NodeGuardOptions,
+  { disk, clock, createId, checkFiles, onBackupObsolete, halt }: NodeGuardOptions,
 ): Guard {
   const guard: Guard = new Guard({
     node: id,
@@ -24,7 +24,7 @@ export function createGuard(
     checkFiles,
     clock,
     createId,
-    discardBackup,
+    onBackupObsolete,
     rejoinsAs: rejoinAs ?? null,
     onChange(admissionStatus) {
       observer?.onStanding?.(admissionStatus);

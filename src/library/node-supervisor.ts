@@ -6,7 +6,6 @@
 import { messageOf } from '../common/message-of.ts';
 import { isError } from '../common/realm.ts';
 import { Shutdown } from '../common/shutdown.ts';
-import type { GuardState } from '../identity/index.ts';
 import { nodeHealth } from '../observe/instruments/health.ts';
 import { damageOf } from '../persistence/file-damage.ts';
 import { asNodeId, membershipOf, Raft, type RoleChange } from '../raft/index.ts';
@@ -187,15 +186,11 @@ export class NodeSupervisor<Query> {
     if (count > 0) resetMachine();
     // A backup only bootstraps a cluster. A member whose log is empty gets its state from the leader.
     const isMember = Boolean((await directory?.guardState())?.cluster);
-    let stateWithoutBackup: GuardState | undefined;
     const incarnation: Incarnation<Query> = new Incarnation({
       ...this.#options,
       seed: seed + count,
       backup: isMember ? null : (node.backup ?? null),
-      discardBackup: (state) => {
-        stateWithoutBackup = state;
-        this.#retire({ kind: 'start' });
-      },
+      onBackupObsolete: () => this.#restartWithoutBackup(),
       observer: this.#observer(),
       onHalted: (reason, cause) => this.#onHalted(incarnation, reason, cause),
       onApproval: (approval) => this.#retire({ kind: 'setAside', approval }),
@@ -220,18 +215,17 @@ export class NodeSupervisor<Query> {
       if (this.#nextStep !== null) await directory?.healableFiles?.close();
       else if (failure !== null) this.ending.note(failure);
     }
-    if (stateWithoutBackup !== undefined) await this.#discardBackup(stateWithoutBackup);
     return this.#nextStep ?? { kind: 'stop' };
   }
 
-  async #discardBackup(state: GuardState): Promise<void> {
-    const { node, directory, warnings } = this.#options;
-    await directory?.discardBackup(state);
+  #restartWithoutBackup(): void {
+    const { node, warnings } = this.#options;
     warnings.clear('RAFTWRIGHT_RECOVERED');
     warnings.raise(
       'RAFTWRIGHT_BACKUP_IGNORED',
       `the cluster already exists, so this node gets its state from the leader instead of from ${node.backup ?? 'a backup'}`,
     );
+    this.#retire({ kind: 'start' });
   }
 
   /**
@@ -265,7 +259,7 @@ export class NodeSupervisor<Query> {
     const { node, directory, reports, initialState } = this.#options;
     if (this.#nextStep !== null) return;
     const isReplaying = node.storage !== 'memory' && this.replica.replica?.hasCaughtUp !== true;
-    if (isReplaying && registry.hasFailed && initialState.retriesWithoutRecord(reason))
+    if (isReplaying && registry.isApplying && initialState.retriesWithoutRecord(reason))
       return this.#retire({ kind: 'start' });
     if (!directory || !monitor || !this.replica.replica) return this.#halt(reason);
     const { damaged } = monitor;

@@ -53,8 +53,8 @@ export class RegistryMachine<Query>
   #isInitialized = false;
   /** Whether the state derives from a snapshot or the recorded initial state, and not from the machine's own. */
   #hasStoredOrigin = false;
-  /** Whether `apply` has thrown. */
-  hasFailed = false;
+  /** Stays true if `apply` has thrown. */
+  isApplying = false;
   readonly #initialRecords = new Map<string, InitialRecord>();
   readonly prepare?: (commands: readonly LoggedCommand[]) => Promise<void> | null;
   readonly prepareQuery?: (query: QueryRequest<Query>) => Promise<void> | null;
@@ -138,15 +138,8 @@ export class RegistryMachine<Query>
    */
   apply(command: LoggedCommand): LoggedResult {
     this.#checkVersion(versionIn(command), 'commands');
-    try {
-      return this.#apply(command, this.appliedIndex);
-    } catch (error) {
-      this.hasFailed = true;
-      throw error;
-    }
-  }
-
-  #apply(command: LoggedCommand, index: number): LoggedResult {
+    this.isApplying = true;
+    const index = this.appliedIndex;
     const { id, machine, check } = this.#options;
     const internal = internalCommandIn(command);
     if (this.#isUninitialized && command.kind === 'command' && internal === null) {
@@ -160,6 +153,7 @@ export class RegistryMachine<Query>
       this.#registry = withCommand(this.#registry, command.command, index);
       if (result.kind === 'applied') check.recordResult(result.result);
     } else if (!this.#registry.isNew) check.onNodeRestart();
+    this.isApplying = false;
     return result;
   }
 

@@ -24,20 +24,17 @@ import { BackupError } from './backup-format.ts';
 import { type OpenBackup, readBackup } from './backup-reading.ts';
 import type { Host } from './host.ts';
 import { type LoggedCommand, withSessions } from './logged-command.ts';
+import type { CommonOptions } from './node-options.ts';
 import type { RegistryMachine } from './registry-machine.ts';
 import { type ReplayOptions, replaySurvivor } from './survivor.ts';
 import type { AnyTextMachine } from './text-machine.ts';
 import type { Warnings } from './warnings.ts';
 
-export interface StartingState extends Omit<ReplayOptions, 'machine' | 'version'> {
+interface StartingState extends Omit<ReplayOptions, 'machine' | 'version' | 'compareStates'> {
   readonly host: Host;
-  readonly id: string;
+  readonly node: CommonOptions;
   /** The path of a backup file or of a surviving node's directory; null to start from the machine's initial state. */
   readonly backup: string | null;
-  /** The initial members of the cluster. */
-  readonly nodes: readonly string[];
-  /** The version of this node's machine; 0 for none. */
-  readonly machineVersion: number;
   /** The machine into which the backup is restored. */
   readonly machine: AnyTextMachine<never>;
   readonly warnings: Warnings;
@@ -77,7 +74,7 @@ export async function initializedLog(
   startingState: StartingState,
 ): Promise<Log> {
   const { hardState, snapshot, entries } = log;
-  const { host, backup, id } = startingState;
+  const { host, backup, node } = startingState;
   if (hardState.currentTerm > 0 || hardState.votedFor !== null) return log;
   if (snapshot !== null) return persistTerm(store, log);
   if (backup !== null) {
@@ -86,7 +83,7 @@ export async function initializedLog(
   }
   if (entries.length === 0) return log;
   throw new Error(
-    `restoring ${id} from a backup was interrupted: start it again with the option backup`,
+    `restoring ${node.id} from a backup was interrupted: start it again with the option backup`,
   );
 }
 
@@ -96,9 +93,15 @@ async function restoreFromSurvivor(
   log: Log,
   startingState: StartingState,
 ): Promise<Log> {
-  const { host, machineVersion: version, machine, registry, warnings } = startingState;
+  const { host, node, machine, registry, warnings } = startingState;
+  const { machineVersion: version = 0, compareStates = true } = node;
   const { files } = machine;
-  const replayOptions = { ...startingState, version, machine: withSessions(machine) };
+  const replayOptions = {
+    ...startingState,
+    version,
+    compareStates,
+    machine: withSessions(machine),
+  };
   try {
     const { usedVersion, hash, report } = await replaySurvivor(host, path, replayOptions);
     registry.beginAtVersion(usedVersion);
@@ -118,7 +121,8 @@ async function restoreFromBackup(
   log: Log,
   startingState: StartingState,
 ): Promise<Log> {
-  const { id, machineVersion, machine, registry } = startingState;
+  const { node, machine, registry } = startingState;
+  const { id, machineVersion = 0 } = node;
   const { header, hash, bytes, chunks } = file;
   if (header.machineVersion > machineVersion) {
     const localVersion =
@@ -145,14 +149,14 @@ async function writeFirstSnapshot(
   term: SnapshotMeta['term'],
   store: LogStore<LoggedCommand>,
   log: Log,
-  { nodes, registry }: StartingState,
+  { node, registry }: StartingState,
 ): Promise<Log> {
   const entry = { kind: 'noop', index: firstIndex, term, bytes: 0 } as const;
   const truncateFrom = log.entries.length === 0 ? null : firstIndex;
   await awaitCallback((done) =>
     store.write({ hardState: null, snapshotChunk: null, truncateFrom, entries: [entry] }, done),
   );
-  const membership = { index: asLogIndex(0), membership: membershipOf(nodes.map(asNodeId)) };
+  const membership = { index: asLogIndex(0), membership: membershipOf(node.nodes.map(asNodeId)) };
   const snapshot: SnapshotMeta = { index: firstIndex, term, membership };
   const parts = registry.snapshotParts();
   await awaitCallback((done) => {

@@ -7,6 +7,7 @@
  * it may just be the first node to be updated in a rolling deployment.
  */
 
+import { whenSafeToReplace } from '../common/replacement-advice.ts';
 import type { Entry } from '../raft/index.ts';
 import { type Divergence, divergenceOf } from './divergence.ts';
 import { differsFromMajority, isCleared } from './divergence-verdict.ts';
@@ -22,8 +23,7 @@ const causes =
 
 const outvotedRemedy =
   `This node's state is wrong, so it serves no requests. ${causes}. Restart it with the program that the others ` +
-  'run. If that does not help, replace the node, but only while a majority of the others is ready, and keep its ' +
-  'directory until the new node is ready';
+  `run. If that does not help, replace the node. ${whenSafeToReplace}`;
 
 /** Every node that replays the same log with the same program fails alike, so no other node has a better copy. */
 const replayRemedy =
@@ -46,7 +46,7 @@ export class StateCheck {
   readonly hasher: StateHasher;
   readonly #options: StateCheckOptions;
   /** This node's state at the latest comparison; null unless this incarnation has hashed it. */
-  #localHash: StateHash | null = null;
+  localHash: StateHash | null = null;
   #needsComparison = false;
   /** Whether the current state comparison follows one in which the nodes' hashes differed. */
   #isFollowUp = false;
@@ -60,10 +60,6 @@ export class StateCheck {
     this.hasher = new StateHasher(options);
     // Clear any divergence warning from an earlier incarnation, because this incarnation rebuilds the state.
     options.warnings.clear('RAFTWRIGHT_STATE_WRONG');
-  }
-
-  get localHash(): StateHash | null {
-    return this.#localHash;
   }
 
   /** Whether the leader should start a comparison, given that the last one was `ms` ago. */
@@ -95,7 +91,7 @@ export class StateCheck {
   }
 
   onRestored(bytes: number): void {
-    this.#localHash = null;
+    this.localHash = null;
     this.#needsComparison = true;
     this.hasher.onRestored(bytes);
   }
@@ -109,7 +105,7 @@ export class StateCheck {
     this.hasher.onComparison();
     this.#needsComparison = false;
     this.#isFollowUp = previous !== null && hasDifferentHashes(previous);
-    this.#localHash = mayHash ? this.hasher.hash(this.#isFollowUp) : null;
+    this.localHash = mayHash ? this.hasher.hash(this.#isFollowUp) : null;
   }
 
   /**
@@ -122,7 +118,7 @@ export class StateCheck {
   evaluate(comparison: Comparison, index: number, isOver: boolean): void {
     const { id, version } = this.#options;
     const { states, voters } = comparison;
-    const localHash = this.#localHashFor(comparison);
+    const localHash = this.#ownHashIn(comparison);
     const divergence = divergenceOf(comparison, localHash && { node: id, ...localHash }, isOver);
     // If the hashes differ, request a follow-up comparison, which compares decoded values even for large states.
     if (!this.#isFollowUp && hasDifferentHashes(comparison)) this.#needsComparison = true;
@@ -131,13 +127,13 @@ export class StateCheck {
     const hasReported = isOver || states.has(id) || !voters.includes(id);
     // If the divergence was seen only before this node restarted, do not stop yet, but wait for the next comparison.
     const isProven =
-      this.#localHash !== null && localHash !== null && differsFromMajority(comparison, localHash);
+      this.localHash !== null && localHash !== null && differsFromMajority(comparison, localHash);
     if (this.wrongState !== null && version > 0 && isProven && hasReported)
       throw plainError(this.wrongState);
     const isReplayed = index <= this.#stored.lastIndex && !divergence?.nodes.includes(id);
     if (divergence !== null && !isReplayed) this.#report(divergence);
     if (divergence === null && states.size === voters.length) {
-      if (this.#localHash !== null && !hasDifferentHashes(comparison))
+      if (this.localHash !== null && !hasDifferentHashes(comparison))
         this.hasher.isRestored = false;
       this.#reported = '';
       this.#options.warnings.clear('RAFTWRIGHT_STATES_DIFFER');
@@ -148,9 +144,9 @@ export class StateCheck {
    * Returns this node's state hash for a comparison. During log replay, this may be the hash that the node reported
    * before it restarted.
    */
-  #localHashFor(comparison: Comparison): StateHash | null {
+  #ownHashIn(comparison: Comparison): StateHash | null {
     const { id, version } = this.#options;
-    const localHash = this.#localHash;
+    const localHash = this.localHash;
     if (comparison.index > this.#stored.lastIndex) return localHash;
     const before = comparison.states.get(id) ?? null;
     if (localHash === null) return before;

@@ -240,7 +240,7 @@ async function create<Command>(
 const discardMarker = 'discard-log';
 
 /**
- * Makes a closed store empty when it is next opened. The store keeps its ID. This is safe only if its node has never
+ * Makes a store empty when it is next opened. The store keeps its ID. This is safe only if its node has never
  * voted or acknowledged an entry.
  */
 export async function markLogForDiscard(disk: Disk): Promise<void> {

@@ -216,6 +216,18 @@ for (const stale of 'abc') {
   });
 }
 
+test('a leftover file that is too large to be recorded does not survive in an early snapshot', async () => {
+  const text = JSON.stringify({ balance: 500, padding: 'x'.repeat(64 * 1024) });
+  const cluster = new DurableCluster({ machine: () => new Account() });
+  await cluster.start('ab', { settings: { priority: 1 } });
+  await cluster.start('c', { machine: () => new Account({ text }) });
+  await cluster.ready('abc');
+  await cluster.command('a', 1);
+  await cluster.query('c');
+  await cluster.start('c');
+  assert.deepEqual(await cluster.query('c'), { balance: 1 });
+});
+
 test("a node with machineVersion stops if its state machine's restore method does not remove data left by an earlier run", async () => {
   const rows = new Set<unknown>();
   const machine = () => ({

@@ -209,7 +209,7 @@ test('only a node that its peers have outvoted advises its replacement, and says
   for (const _ of ['live', 'after a restart']) {
     assert.match(
       await restartWrongly('c'),
-      /replace the node, but only while a majority .* is ready/,
+      /replace the node\. That is safe for only one member at a time/,
     );
   }
   await cluster.start('c');

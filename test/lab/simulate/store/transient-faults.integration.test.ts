@@ -9,6 +9,7 @@ import {
   faults,
   type TransientFault,
 } from '../../../../src/lab/simulate/store/transient-faults.ts';
+import { WriteBatches } from '../../../../src/store/server/batching/write-batches.ts';
 import { Health } from '../../../../src/store/server/health/health.ts';
 import { LogDiskMonitor } from '../../../../src/store/server/health/log-disk-monitor.ts';
 import { StallDetector } from '../../../../src/store/server/health/stall-detector.ts';
@@ -34,13 +35,48 @@ for (const kind of Object.keys(faults) as FaultKind[])
         assert.equal(await firstViolationWith({ kind, target, restarts }), 'nothing');
     });
 
-for (const target of ['leader', 'follower'] as const)
-  test(`the store recovers after a ${target} is partitioned`, async () => {
-    assert.equal(
-      await firstViolationWith({ kind: 'a partition', target, restarts: false }),
-      'nothing',
-    );
+for (const target of ['leader', 'follower', 'all'] as const)
+  test(`the store recovers from two partitions in a row (target: ${target})`, async () => {
+    const fault = { kind: 'a partition', target, restarts: false, repeats: true } as const;
+    assert.equal(await firstViolationWith(fault), 'nothing');
   });
+
+test('a member whose disk freezes twice serves again at once', async () => {
+  const fault = {
+    kind: 'a frozen disk',
+    target: 'follower',
+    restarts: false,
+    repeats: true,
+  } as const;
+  assert.equal(await firstViolationWith(fault), 'nothing');
+});
+
+const burstsOnSlowDisks: PlanOverrides = {
+  thresholds: { batchBytes: 1000 },
+  transientFaults: [{ kind: 'a slow disk', target: 'all', restarts: false, burst: 60 }],
+};
+
+test('members that have shed bursts of puts on slow disks stop shedding when the disks recover', async () => {
+  assert.equal(await firstViolation(burstsOnSlowDisks, 1), 'nothing');
+});
+
+test('the store simulator detects load shedding that outlasts its cause', async (t) => {
+  const { add } = WriteBatches.prototype;
+  let hasShed = false;
+  const addOrShed: typeof add = function (this: WriteBatches, command, timeouts, call, done) {
+    if (hasShed && timeouts.timeoutMs < 2000)
+      return done({ kind: 'refused', reason: 'overloaded' });
+    add.call(this, command, timeouts, call, (outcome) => {
+      hasShed ||= outcome.kind === 'refused';
+      done(outcome);
+    });
+  };
+  t.mock.method(WriteBatches.prototype, 'add', addOrShed);
+  assert.match(
+    await firstViolation(burstsOnSlowDisks, 30),
+    /^soon after a fault, .* too many requests/,
+  );
+});
 
 for (const kind of ['a full disk', 'a frozen disk', 'a partition'] as const)
   test(`the store simulator detects a follower that leaves its clients hanging during ${kind}`, async (t) => {

@@ -190,11 +190,11 @@ export const fileStoreRecovery: readonly SeededBug[] = [
     seen: 'https://github.com/apache/incubator-pegasus/issues/1450',
     file: 'persistence/open-store.ts',
     find: `  await writeTempIdentity(disk, identity);
-  const { file, fileBytes } = await preallocateSegment(disk, 1, segmentBytes);`,
+  await createFirstSegment(options, identity);`,
     replace: `  await writeTempIdentity(disk, identity);
   await publishIdentity(disk);
   await writeTempIdentity(disk, identity);
-  const { file, fileBytes } = await preallocateSegment(disk, 1, segmentBytes);`,
+  await createFirstSegment(options, identity);`,
     caughtBy: { crashes: 'crash' },
   },
   {

@@ -24,7 +24,7 @@ import {
   type ClosableLogStore,
   createLogStore,
   readSnapshotPrefix,
-  withDirectory,
+  throwWithDirectory,
 } from './log-store.ts';
 import {
   type LoggedCommand,
@@ -208,9 +208,7 @@ export class Incarnation<Query> {
         registry.checkStored(snapshot, log.entries);
         return initializedLog(store, log, { ...this.#options, registry });
       },
-      (error) => {
-        throw withDirectory(error, this.#options.node.storage);
-      },
+      (error) => throwWithDirectory(error, this.#options.node.storage),
     );
   }
 

@@ -10,8 +10,6 @@
 import { isDeepStrictEqual } from 'node:util';
 import { messageOf } from '../common/message-of.ts';
 import type { StateMachine } from '../machine/machine.ts';
-import { plainError } from './errors.ts';
-import { fingerprintOfSnapshot } from './fingerprint.ts';
 import type { Format } from './formats.ts';
 import type { CommonOptions } from './node-options.ts';
 import type { Warnings } from './warnings.ts';
@@ -51,8 +49,9 @@ export class InitialState {
     const { machine, firstSnapshot, node } = options;
     const maxMessageBytes = node.network?.maxMessageBytes ?? Number.POSITIVE_INFINITY;
     const fits = firstSnapshot.length <= Math.min(maxRecordedBytes, maxMessageBytes / 4);
-    // The snapshot of a machine with `files` is only a part of its state.
-    this.record = fits && !machine.files ? Buffer.from(firstSnapshot).toString('base64') : null;
+    // A node with in-memory storage never replays its log, and the snapshot of a machine with `files` is incomplete.
+    const isUseful = node.storage !== 'memory' && machine.files === undefined;
+    this.record = isUseful && fits ? Buffer.from(firstSnapshot).toString('base64') : null;
     this.#options = options;
   }
 
@@ -67,19 +66,16 @@ export class InitialState {
     );
   }
 
-  /**
-   * Brings a new machine to the recorded state. Returns false if the machine keeps its own initial state instead.
-   *
-   * @throws Error when `restore` leaves the data of an earlier run behind
-   */
+  /** Brings a new machine to the recorded state. Returns false if the machine keeps its own initial state instead. */
   restore({ state, version }: InitialRecord): boolean {
     const { machine, node, format, firstSnapshot, warnings } = this.#options;
     if (this.#isAbandoned || machine.files !== undefined) return false;
+    if (Buffer.from(state, 'base64').equals(firstSnapshot)) return true;
     const recorded = (): unknown => format.decode(Buffer.from(state, 'base64'));
     const own = (): unknown => format.decode(Buffer.from(firstSnapshot));
     let restored: unknown;
     try {
-      if (state === this.record || isDeepStrictEqual(recorded(), own())) return true;
+      if (isDeepStrictEqual(recorded(), own())) return true;
       machine.restore(recorded());
       restored = format.decode(format.encode(machine.snapshot()));
     } catch (error) {
@@ -89,17 +85,6 @@ export class InitialState {
     }
     // Only `machineVersion` shows that the program is unchanged. Any other program may migrate the recorded state.
     this.#isMigrated = version !== node.machineVersion;
-    const valuesOf = (snapshot: unknown) => fingerprintOfSnapshot(snapshot)?.[1];
-    if (
-      !this.#isMigrated &&
-      node.compareStates !== false &&
-      valuesOf(restored) !== valuesOf(recorded())
-    ) {
-      throw plainError(
-        "the machine did not start in the cluster's initial state, and restore does not reset it. A new " +
-          'machine must be empty, and restore must replace all data: see docs/library/files.md',
-      );
-    }
     if (version === (node.machineVersion ?? 0) || !isDeepStrictEqual(restored, own())) {
       warnings.raise(
         'RAFTWRIGHT_MACHINE_RESET',

@@ -73,9 +73,9 @@ export async function readSnapshotPrefix(
  * Prefixes a file system error with `storage.directory`, because the original message names only a file and a system
  * call.
  */
-export function withDirectory(error: unknown, storage: Storage): unknown {
+export function throwWithDirectory(error: unknown, storage: Storage): never {
   const isFileSystemError = isError(error) && 'syscall' in error;
-  if (!isFileSystemError || storage === 'memory' || !('directory' in storage)) return error;
+  if (!isFileSystemError || storage === 'memory' || !('directory' in storage)) throw error;
   const what = `cannot use storage.directory ${storage.directory}: ${messageOf(error)}`;
-  return new Error(what, { cause: error });
+  throw new Error(what, { cause: error });
 }

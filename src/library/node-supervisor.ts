@@ -220,7 +220,6 @@ export class NodeSupervisor<Query> {
 
   #restartWithoutBackup(): void {
     const { node, warnings } = this.#options;
-    warnings.clear('RAFTWRIGHT_RECOVERED');
     warnings.raise(
       'RAFTWRIGHT_BACKUP_IGNORED',
       `the cluster already exists, so this node gets its state from the leader instead of from ${node.backup ?? 'a backup'}`,

@@ -139,7 +139,8 @@ export class StateHasher {
       hash: hash.digest('hex').slice(0, hashLength),
       state: isDecoded ? fingerprintOfSnapshot(snapshot) : null,
       results: this.#fingerprintOfResults(),
-      isRestored: this.isRestored,
+      // A restore cannot change the representation of a state that is just a number.
+      isRestored: this.isRestored && typeof snapshot !== 'number',
     };
   }
 

@@ -228,21 +228,43 @@ test('a leftover file that is too large to be recorded does not survive in an ea
   assert.deepEqual(await cluster.query('c'), { balance: 1 });
 });
 
-test("a node with machineVersion stops if its state machine's restore method does not remove data left by an earlier run", async () => {
-  const rows = new Set<unknown>();
+test('a node with machineVersion stops before it serves if restore leaves the rows of an earlier run', async () => {
+  const rows = new Map<string, number>();
   const machine = () => ({
-    apply: (row: unknown) => rows.add(row).size,
-    query: () => rows.size,
-    snapshot: () => ({ rows: [...rows] }),
-    restore(snapshot: { rows: unknown[] }) {
-      for (const row of snapshot.rows) rows.add(row);
+    apply: (name: string) => rows.set(name, (rows.get(name) ?? 0) + 1).size,
+    query: (name: string) => rows.get(name),
+    snapshot: () => [...rows],
+    restore(snapshot: [string, number][]) {
+      for (const [name, count] of snapshot) rows.set(name, count);
     },
   });
   const cluster = new DurableCluster({ nodes: ['a'], machine, machineVersion: 1 });
   await cluster.start('a');
-  await cluster.command('a', 100);
+  await cluster.command('a', 'anna');
+  await cluster.clock.advance(7000);
   await cluster.start('a');
-  await assert.rejects(cluster.query('a'), /restore does not reset it/);
+  await assert.rejects(cluster.query('a', 'anna'), /state is wrong/);
+});
+
+test('a node whose restore adds items to the initial state keeps serving', async () => {
+  const seeded =
+    (...defaults: string[]) =>
+    () => {
+      let names = new Set(defaults);
+      return {
+        apply: (name: string) => void names.add(name),
+        query: () => [...names],
+        snapshot: () => [...names],
+        restore(snapshot: string[]) {
+          names = new Set([...defaults, ...snapshot]);
+        },
+      };
+    };
+  const cluster = new DurableCluster({ nodes: ['a'], machine: seeded() });
+  await cluster.start('a');
+  await cluster.command('a', 'anna');
+  await cluster.start('a', { machine: seeded('admin') });
+  assert.deepEqual(await cluster.query('a'), ['admin', 'anna']);
 });
 
 test('startNode rejects a locked directory before it creates a state machine, which might clear files in use', async (t) => {

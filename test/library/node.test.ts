@@ -191,7 +191,9 @@ test('removed nodes can be stopped as soon as changeMembership resolves', async 
     const cluster = await startSumCluster();
     const { clock, nodes, start } = cluster;
     await advanceUntilSettled(clock, nodes[0]?.command(3) ?? Promise.reject());
-    const [d, e] = await Promise.all(['d', 'e'].map((id) => start(id, { isJoining: true, seed })));
+    const [d, e] = await Promise.all(
+      ['d', 'e'].map((id, at) => start(id, { isJoining: true, seed: 10 * seed + at })),
+    );
     const leader = leaderOf(cluster);
     // Stop them immediately, including the leader, so that anything it has not replicated is lost.
     const change = leader.changeMembership([leader.id, 'd', 'e']).then(async () => {

@@ -354,11 +354,14 @@ for (const version of [{}, { machineVersion: 1 }]) {
     await addOnes(cluster, 20);
     await cluster.start('c');
     await cluster.clock.advance(comparisonMs);
+    // Without a machine version, only the result of a command proves the divergence.
+    await addOnes(cluster, 1);
+    await cluster.clock.advance(comparisonMs);
     await assert.rejects(cluster.query('c'), /replace the node/);
     await cluster.start('d', { isJoining: true });
     await advanceUntilSettled(cluster.clock, cluster.node('a').changeMembership([...'abd']));
     await cluster.clock.advance(comparisonMs);
-    assert.equal(await cluster.query('d'), 20);
+    assert.equal(await cluster.query('d'), 21);
   });
 }
 

@@ -180,8 +180,7 @@ test('if two of three nodes are corrupt, they keep their files, form no new clus
   const open = [b.command(1, longTimeout), b.backup(join(cluster.root, 'backup'), longTimeout)].map(
     (it) => assert.rejects(it, { reason: 'stopped', mayHaveHappened: false }),
   );
-  await b.leave();
-  await Promise.all(open);
+  await Promise.all([b.leave(), b.stop(), ...open]);
   assert.equal(await b.stopped, null);
   assert.throws(() => b.queryStale('sum'), { reason: 'stopped' });
   for (const id of ['a', 'b', 'c'])

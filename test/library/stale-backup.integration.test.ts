@@ -79,7 +79,7 @@ test("a node that loses its directory after a quorum loss recovery ignores the s
   const node = await cluster.start('c', recovery);
   await node.ready;
   assert.equal(await node.command(1, longTimeout), 7);
-  assert.doesNotMatch(node.explain(), /recovered from/);
+  assert.match(node.explain(), /gets its state from the leader/);
 });
 
 test('nodes that are restored one at a time keep the backup until the old cluster is gone', async (t) => {

@@ -102,13 +102,10 @@ export class LogDiskMonitor {
     this.#lastSymptom = { cause, atMs: this.#clock.now() };
   }
 
-  get wasRecentlyBehind(): boolean {
-    return this.#clock.now() - this.#behindAtMs < recoveryMs;
-  }
-
   /** Whether this disk has stalled recently, while the disks of a majority of the voters were about as slow. */
   get isStallShared(): boolean {
-    return this.#clock.now() - this.#stalledAtMs < recoveryMs && !this.wasRecentlyBehind;
+    const sinceMs = this.#clock.now() - recoveryMs;
+    return this.#stalledAtMs > sinceMs && this.#behindAtMs <= sinceMs;
   }
 
   /** Why the disk counts as slow, or null. */

@@ -31,9 +31,6 @@ const notifyAfterMs = 2 * pollMs;
 /** A healthy read may take this many round trips, so a probe read is never considered late before then. */
 const readRoundTrips = 3;
 
-/** A new stall within this time after a recovery counts as a recurrence of the previous stall. */
-const relapseWindowMs = 60_000;
-
 const retryMs = 50;
 
 const probe = { kind: 'query', query(): void {} } as const;
@@ -42,14 +39,14 @@ export interface StallDetectorOptions {
   readonly member: Member;
   readonly peers: Pick<Peers, 'guard' | 'isStopped'>;
   readonly intake: Pick<Intake, 'shortfall' | 'snapshotIndex'>;
-  readonly logDisk: Pick<LogDiskMonitor, 'wasRecentlyBehind' | 'isStallShared'>;
+  readonly logDisk: Pick<LogDiskMonitor, 'isStallShared'>;
   readonly clock: Clock;
   /** Notifies another member that this member's probe read is late. The message may be lost. */
   readonly notify: (node: string) => void;
 }
 
 export class StallDetector {
-  /** Whether this member alone is stalled. Stays true until it has caught up, or the other members stall too. */
+  /** Whether this member alone is stalled. Stays true until a read succeeds, or the other members stall too. */
   isStalled = false;
   readonly #options: StallDetectorOptions;
   /** The age of each member's last stall notice. Times are counted in polls, so process pauses are excluded. */
@@ -59,7 +56,6 @@ export class StallDetector {
   #waitedMs = 0;
   /** How long the probe has waited continuously while other members may have been serving clients. */
   #stalledAloneMs = 0;
-  #recoveredAtMs = Number.NEGATIVE_INFINITY;
   #previous = { appliedIndex: 0, commitIndex: 0, revision: 0 };
 
   constructor(options: StallDetectorOptions) {
@@ -114,28 +110,17 @@ export class StallDetector {
   }
 
   async #probeUntilHealthy(): Promise<void> {
-    const { clock, logDisk } = this.#options;
-    const isRelapse = clock.now() - this.#recoveredAtMs < relapseWindowMs;
-    // Without this check, a member with a very slow disk would return to service after every fsync.
-    const mayFlap = (): boolean => this.isStalled && isRelapse && logDisk.wasRecentlyBehind;
+    const { member, clock } = this.#options;
     this.#isProbing = true;
-    while (!(await this.#probe()) || mayFlap()) await wait(clock, retryMs);
-    if (this.isStalled) this.#recoveredAtMs = clock.now();
+    while ((await member.replica.submit(probe, Number.POSITIVE_INFINITY)).kind !== 'done') {
+      // A probe that is shed under overload is no evidence of a stall.
+      if (!this.#isBehind(member.replica.status())) break;
+      await wait(clock, retryMs);
+    }
     this.#isProbing = false;
     this.#waitedMs = 0;
     this.#stalledAloneMs = 0;
     this.isStalled = false;
-  }
-
-  /** Resolves to whether the member is healthy. */
-  async #probe(): Promise<boolean> {
-    const { member, clock } = this.#options;
-    const startMs = clock.now();
-    const { kind } = await member.replica.submit(probe, Number.POSITIVE_INFINITY);
-    // Only a fast probe read ends a stall. After a slow one, the member may lack the entries committed in the meantime.
-    if (this.isStalled) return kind === 'done' && clock.now() - startMs <= this.#readTimeoutMs;
-    // A probe that is shed under overload is no evidence of a stall.
-    return kind === 'done' || !this.#isBehind(member.replica.status());
   }
 
   #trackPendingProbe(status: RaftStatus): void {

@@ -176,15 +176,34 @@ test('a follower that applies entries slowly stays in service', async (t) => {
   assert.equal(outagesOf(cluster), 0);
 });
 
-test('a follower with a very slow disk does not flap in and out of service', async () => {
-  const cluster = await startCluster({ thresholds: { segmentBytes: 20_000 } });
+for (const [fault, begin] of Object.entries(faults)) {
+  test(`a follower serves again within a second each time that ${fault} ends`, async (t) => {
+    const cluster = await startCluster();
+    const [leader, follower] = cluster.byRole;
+    const member = memberAt(follower);
+    keepWriting(cluster, leader, 2000);
+    for (let round = 0; round < 3; round++) {
+      const end = begin(follower, cluster, t);
+      await cluster.until('leaving service', () => member.outage !== null);
+      end();
+      t.mock.restoreAll();
+      const { commitIndex } = memberAt(leader).replica.status();
+      await cluster.until('catching up', () => member.replica.status().appliedIndex >= commitIndex);
+      await cluster.until('returning to service', () => member.outage === null, 1000);
+      await call(cluster, follower, 'KV/Range', read);
+    }
+  });
+}
+
+test('a stalled follower returns to service when its reads succeed, even if they are slow', async (t) => {
+  const cluster = await startCluster();
   const [leader, follower] = cluster.byRole;
-  const speedUp = follower.volume.slowDown(2500);
+  let delayMs = 5000;
+  delayCommands(t, follower, () => cluster.world.sleep(delayMs));
   keepWriting(cluster, leader, 10);
-  await cluster.advance(60_000);
-  assert.equal(outagesOf(cluster), 2);
-  speedUp();
-  await cluster.until('returning to service', () => memberAt(follower).outage === null, 20_000);
+  await cluster.until('leaving service', () => memberAt(follower).outage !== null);
+  delayMs = 1500;
+  await cluster.until('returning to service', () => memberAt(follower).outage === null, 10_000);
 });
 
 test('an overloaded follower that sheds all requests is not treated as stalled', async (t) => {

@@ -71,6 +71,8 @@ export class Replica<Command, Query, Result> {
   /** The operations of this node's clients, without internal commands. */
   readonly #pendingCount = new PendingCount();
   #leaving: Promise<void> | null = null;
+  /** Ends the wait of a leaving node for its successor. */
+  #endSuccessorWait: (() => void) | null = null;
   #isDrainDue = false;
   #isStopped = false;
   #stopReason: string | null = null;
@@ -93,6 +95,7 @@ export class Replica<Command, Query, Result> {
       isOwn: (command) => this.#dispatcher.isOwn(command),
       onLeader: (leader) => {
         if (leader !== this.leader) this.#dispatcher.setLeader(leader);
+        if (leader !== null) this.#endSuccessorWait?.();
       },
       onApplying: (entries) => {
         // Keep extending request deadlines for a while after a large entry commits, because the entries that follow it
@@ -309,14 +312,27 @@ export class Replica<Command, Query, Result> {
 
   /**
    * Refuses new operations as `stopped`, and waits for the pending ones. A leader then tries to transfer leadership,
-   * and finishes the commands that other nodes have forwarded to it. `stop` ends the wait.
+   * waits for its successor, and finishes the commands that other nodes have forwarded to it. `stop` ends the wait.
    */
   prepareToLeave(): Promise<void> {
     this.#leaving ??= this.#pendingCount.whenZero().then(async () => {
-      if (this.leader === this.#options.id) await this.transferLeadership();
+      if (this.leader === this.#options.id) await this.#resign();
       await this.#forwarded.drain();
     });
     return this.#leaving;
+  }
+
+  /** Transfers leadership. The transfer only starts an election, so this node stays to vote until there is a winner. */
+  async #resign(): Promise<void> {
+    await this.transferLeadership();
+    if (this.leader !== null || this.#isStopped) return;
+    const cancel = this.#options.clock.after(2 * this.patienceMs(), () =>
+      this.#endSuccessorWait?.(),
+    );
+    await new Promise<void>((resolve) => {
+      this.#endSuccessorWait = resolve;
+    });
+    cancel();
   }
 
   /** Whether requests can make progress: a follower must be able to reach the leader, and a leader a quorum. */
@@ -402,6 +418,7 @@ export class Replica<Command, Query, Result> {
     this.#dispatcher.stop();
     this.#shedder?.stop();
     this.#forwarded.stop();
+    this.#endSuccessorWait?.();
     this.#effects.stop();
   }
 

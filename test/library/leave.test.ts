@@ -53,6 +53,20 @@ for (const role of ['leader', 'follower'] as const) {
   });
 }
 
+test('a leader that leaves stops only after its successor is elected', async () => {
+  const { clock, leader, follower, other } = await startReadyCluster();
+  const roles = leader.leave().then(() => [follower, other].map((node) => node.status().role));
+  assert.deepEqual((await advanceUntilSettled(clock, roles)).sort(), ['follower', 'leader']);
+});
+
+test('a leader that leaves stops even if its successor never wins the election', async () => {
+  const { clock, leader, follower, other } = await startReadyCluster();
+  const leaving = leader.leave();
+  while (leader.status().leader !== null) await clock.advance(0.1);
+  await Promise.all([follower.stop(), other.stop()]);
+  await advanceUntilSettled(clock, leaving);
+});
+
 test('a leader that leaves commits and applies the commands that were forwarded to it', async () => {
   const { clock, leader, follower, other } = await startReadyCluster();
   await other.stop();

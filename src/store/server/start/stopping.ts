@@ -2,6 +2,7 @@
 
 import type { Clock } from '../../../replica/index.ts';
 import type { Member } from '../member/member.ts';
+import { quorumWaitMs } from '../member/timeouts.ts';
 import { wait } from '../pauses.ts';
 import type { Services } from '../services.ts';
 import type { Lifetime } from './lifetime.ts';
@@ -32,16 +33,19 @@ export async function stopGracefully(
   await lifetime.ended;
 }
 
-/** Transfers leadership to another voter, if this member leads. */
-export async function transferLeadership(
-  { node, replica }: Member,
-  services: Services,
-): Promise<void> {
+/**
+ * If this member leads, transfers leadership to another voter, and waits until the successor serves. Until then, the
+ * other members reject the streams that require a leader, and etcd's Go client closes such a watch for good.
+ */
+export async function transferLeadership(member: Member, services: Services): Promise<void> {
+  const { node, replica } = member;
   services.preferredLeader.withdraw();
   const { voters } = replica.status().membership;
-  if (replica.leader === node && voters.some((voter) => voter !== node)) {
-    await replica.transferLeadership();
-  }
+  if (replica.leader !== node || voters.every((voter) => voter === node)) return;
+  if ((await replica.transferLeadership()).kind !== 'done') return;
+  // A transfer is done when the election begins. A read waits for the winner, and gives more distant members a round
+  // trip to learn of it too.
+  await replica.submit({ kind: 'query', query() {} }, 2 * quorumWaitMs(member));
 }
 
 /**

@@ -1,7 +1,10 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { Connection } from '../../../../src/lab/simulate/store/connection.ts';
 import type { Machine } from '../../../../src/lab/simulate/store/machine.ts';
 import { putRequest, rangeRequest, rangeResponse } from '../../../../src/store/api/kv.ts';
+import { drainMethod } from '../../../../src/store/api/maintenance.ts';
+import { watchRequest } from '../../../../src/store/api/watch.ts';
 import { memberAt, WanCluster } from '../wan-cluster.ts';
 
 async function startCluster(size: number) {
@@ -72,4 +75,50 @@ test('a member without disk space for its shutdown snapshot still stops, and los
 
   assert.equal(memberAt(machine).replica.status().snapshotIndex, 0);
   assert.equal(await countAt(machine), 1);
+});
+
+for (const ending of ['stops', 'is drained'] as const) {
+  test(`a leader that ${ending} disconnects its clients only after the others know its successor`, async () => {
+    const cluster = await WanCluster.bootstrap({ size: 3, linkOf: () => ({ roundTripMs: 80 }) });
+    await cluster.advance(2000);
+    const [leader, ...others] = cluster.byRole;
+    const { process } = leader;
+    assert.ok(process?.frontend);
+    const { node } = memberAt(leader);
+    const connection = new Connection(process, process.frontend, Number.POSITIVE_INFINITY);
+    let known: (string | null)[] = [];
+    const onEnd = (): void => {
+      known = others.map((it) => memberAt(it).replica.leader);
+    };
+    const options = {
+      credentials: null,
+      timeoutMs: Number.POSITIVE_INFINITY,
+      onMessage() {},
+      onEnd,
+    };
+    connection
+      .call('/etcdserverpb.Watch/Watch', options)
+      .send(watchRequest.encode({ progressRequest: {} }));
+
+    if (ending === 'stops') leader.stop();
+    else cluster.begin(leader, drainMethod, new Uint8Array(0)).catch(() => {});
+    await cluster.until('ending the watch', () => known.length > 0, 1000);
+
+    for (const successor of known) assert.ok(successor !== null && successor !== node);
+  });
+}
+
+test('a leader stops even if its successor never wins the election', async () => {
+  const cluster = await WanCluster.bootstrap({ size: 3, linkOf: () => ({ roundTripMs: 80 }) });
+  await cluster.advance(2000);
+  const [leader, ...others] = cluster.byRole;
+  const { replica } = memberAt(leader);
+  leader.isKeptDown = true;
+  leader.stop();
+  await cluster.until('stepping down', () => replica.leader === null);
+  for (const machine of others) {
+    machine.isKeptDown = true;
+    machine.kill(true);
+  }
+  await cluster.until('shutdown', () => leader.process === null, 5000);
 });

@@ -8,6 +8,7 @@ import { errors } from '../http2/protocol.ts';
 import { headerOf } from '../http2/requests.ts';
 import { MessageStream, sendMessage } from './message-stream.ts';
 import { codes, decodeMessage, formatTimeout, GrpcError } from './status.ts';
+import { userAgent } from './user-agent.ts';
 
 export interface CallOptions {
   readonly timeoutMs?: number;
@@ -151,6 +152,8 @@ export class GrpcClient {
         'application/grpc',
         'te',
         'trailers',
+        'user-agent',
+        userAgent,
         ...(hasDeadline ? ['grpc-timeout', formatTimeout(timeoutMs)] : []),
         ...metadata,
       ],

@@ -21,6 +21,11 @@ export interface WanOptions {
   readonly thresholds?: RandomThresholds;
 }
 
+export interface CallSettings {
+  readonly metadata?: Connection['metadata'];
+  readonly timeoutMs?: number;
+}
+
 export class WanCluster {
   readonly world: World = new World();
   readonly machines: Machine[] = [];
@@ -94,14 +99,20 @@ export class WanCluster {
   }
 
   /** Starts a unary call. */
-  begin(machine: Machine, path: string, request: Uint8Array): Promise<Buffer> {
+  begin(
+    machine: Machine,
+    path: string,
+    request: Uint8Array,
+    { metadata = {}, timeoutMs = Number.POSITIVE_INFINITY }: CallSettings = {},
+  ): Promise<Buffer> {
     const { process } = machine;
     assert.ok(process?.frontend, `${machine.name} is not serving clients`);
     const connection = new Connection(process, process.frontend, Number.POSITIVE_INFINITY);
+    connection.metadata = metadata;
     return new Promise((resolve, reject) => {
       const sender = connection.call(path.startsWith('/') ? path : `/etcdserverpb.${path}`, {
         credentials: null,
-        timeoutMs: Number.POSITIVE_INFINITY,
+        timeoutMs,
         onMessage: resolve,
         onEnd: (error) => error && reject(new Error(`${path}: ${error.message}`)),
       });

@@ -58,6 +58,8 @@ export class Connection implements ClientSocket {
   #stalledUntilMs = 0;
   #onClose: () => void = () => {};
   isOpen = true;
+  /** The metadata that is sent with each call, besides the token. */
+  metadata: { readonly [name: string]: string } = {};
 
   /** @param bytesPerMs how fast the client reads */
   constructor(process: MemberProcess, frontend: FrontendContext, bytesPerMs: number) {
@@ -160,7 +162,7 @@ class Call implements StreamCall {
   }
 
   metadata(name: string): string | undefined {
-    return name === 'token' ? this.#options.credentials?.token : undefined;
+    return name === 'token' ? this.#options.credentials?.token : this.#connection.metadata[name];
   }
 
   accept(): void {}

@@ -1,8 +1,10 @@
 /**
  * A client that knows all members. Like etcd's Go client, it sends reads round-robin, and keeps its watch on one member
- * until the stream ends. It has no timeout of its own, so a member that cannot serve must return an error.
+ * until the stream ends. It has no timeout of its own, so a member that cannot serve must return an error. It
+ * identifies itself as this package's client, which members know to retry.
  */
 
+import { userAgent } from '../../../rpc/grpc/user-agent.ts';
 import { rangeRequest } from '../../../store/api/kv.ts';
 import { watchCreateRequest } from '../../../store/api/watch.ts';
 import { attemptAt, connectAsRoot } from './attempt.ts';
@@ -14,6 +16,7 @@ import { WatchStream } from './watch-stream.ts';
 const name = 'a failover client';
 const key = 'passing/0';
 const pauseMs = 200;
+const metadata = { 'user-agent': userAgent };
 
 export class FailoverClient {
   readonly #context: RunContext;
@@ -43,6 +46,7 @@ export class FailoverClient {
       this.#stream?.client.connection.destroy();
       const root = connectAsRoot(this.#context, next, name);
       if (root === null) return false;
+      root.connection.metadata = metadata;
       this.#stream = new WatchStream(root, [watchCreateRequest.create({ key })]);
     }
     const { revision } = modelHistory.model.state;
@@ -71,6 +75,7 @@ export class FailoverClient {
 }
 
 async function read(root: Client): Promise<boolean> {
+  root.connection.metadata = metadata;
   const { error } = await root.read(range(rangeRequest.create({ key })));
   return error === undefined;
 }

@@ -5,8 +5,9 @@
 
 import { codes } from '../../../rpc/grpc/status.ts';
 import { putRequest, rangeRequest } from '../../../store/api/kv.ts';
+import { retriedByGo } from '../../../store/server/member/outage.ts';
 import { connectAsRoot } from './attempt.ts';
-import { type Client, isError, isNoSpace, type Reply, type RunContext } from './client.ts';
+import { type Client, isNoSpace, type Reply, type RunContext } from './client.ts';
 import type { CallError } from './connection.ts';
 import type { Machine } from './machine.ts';
 import { put, range } from './operations.ts';
@@ -38,8 +39,7 @@ const read: CallKind = {
 const write: CallKind = {
   what: 'a put',
   send: (root, timeoutMs) => root.write({ ...put(putRequest.create({ key })), timeoutMs }),
-  // An out-of-service member reports these to the Go client as a missing connection, which that client retries.
-  isRetried: (error) => isError(error, 'noLeader') || isError(error, 'unhealthy'),
+  isRetried: ({ message }) => message === retriedByGo.message,
   // A put with an unknown outcome cannot be retried. As in etcd, that includes one that outlasts the member's timeout.
   isExcused: (error) =>
     isNoSpace(error) || error.code === codes.unavailable || error.code === codes.internal,
@@ -77,6 +77,7 @@ export class RetryingClient {
     this.#openCalls++;
     for (let attempt = 1; ; attempt++) {
       const root = await this.#connect();
+      root.connection.metadata = { 'client-api-version': '3.6' };
       const { error } = await kind.send(root, this.#deadlineMs - world.clock.now());
       root.connection.destroy();
       if (error === undefined) break;

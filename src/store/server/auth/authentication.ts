@@ -8,7 +8,7 @@ import { drainMethod, snapshotMethod } from '../../api/maintenance.ts';
 import { accessChanges } from '../machine/access-changes.ts';
 import { queryAfterRestore } from '../member/after-restore.ts';
 import type { Member } from '../member/member.ts';
-import { isFromGoClient, rejectionOf } from '../member/outage.ts';
+import { isFromGoClient, rejectionOf, shouldReject } from '../member/outage.ts';
 import { attempt, grpcErrorOf, type Methods } from '../net/unary.ts';
 import type { SignedTokens } from './signed-tokens.ts';
 import { Tokens, tokenOf } from './tokens.ts';
@@ -182,7 +182,8 @@ function checkLocalToken(call: UnaryCall): void {
 function catchUp(call: UnaryCall, options: AuthenticationOptions, next: () => void): void {
   const { outage } = options.member;
   // Fail if the member is out of service. A member with corrupt keys is exempt, because it still applies the log.
-  if (outage && outage !== 'corrupt') return call.fail(rejectionOf(call, outage));
+  if (outage && outage !== 'corrupt' && shouldReject(call, outage))
+    return call.fail(rejectionOf(call, outage));
   const proceed = (): void => {
     // Do not start the handler if the client has disconnected, because the handler would never be notified of that.
     if (call.isOver) return;

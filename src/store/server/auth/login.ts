@@ -13,7 +13,7 @@ import { queryAfterRestore } from '../member/after-restore.ts';
 import type { Isolation } from '../member/isolation.ts';
 import { hasCompleteLocalState, incompleteStateMessage } from '../member/local-state.ts';
 import type { Member } from '../member/member.ts';
-import { isFromGoClient, rejectionOf, retriedByGo } from '../member/outage.ts';
+import { isFromGoClient, isFromOwnClient, rejectionOf, retriedByGo } from '../member/outage.ts';
 import { grpcErrorOf } from '../net/unary.ts';
 import type { PasswordQueue } from './password-queue.ts';
 import type { SignedTokens } from './signed-tokens.ts';
@@ -43,20 +43,25 @@ export function logIn(options: LoginOptions, bytes: Buffer, call: UnaryCall): vo
     matchesHash: (hash) => options.passwords.check(caller, user, password, hash),
   };
   const fail = (error: unknown): void => call.fail(grpcErrorOf(error));
-  const rejectInOutage = (): void => {
+  // On a partitioned member, a login that is not redirected waits for a leader, unless its client retries indefinitely.
+  const rejection = (): GrpcError | null => {
     const { outage } = options.member;
-    if (outage === null) options.isolation.onIsolated(call, rejectInOutage);
-    else call.fail(rejectionOf(call, outage));
+    if (outage === null || (outage === 'partitioned' && !isFromOwnClient(call))) return null;
+    return rejectionOf(call, outage);
+  };
+  const rejectInOutage = (): void => {
+    const error = rejection();
+    if (error === null) options.isolation.onIsolated(call, rejectInOutage);
+    else call.fail(error);
   };
   const tryLocalLogin = (): void => {
     const onError = options.member.outage === null ? fail : rejectInOutage;
     logInLocally(options, login, call).then(rejectInOutage, onError);
   };
   const redirect = (): void => call.fail(retriedByGo);
-  const isInOutage = options.member.outage !== null;
-  const lacksQuorum = isInOutage || options.isolation.isIsolated;
+  const lacksQuorum = options.member.outage !== null || options.isolation.isIsolated;
   if (lacksQuorum && shouldRedirect(call)) return redirect();
-  if (isInOutage) return tryLocalLogin();
+  if (rejection() !== null) return tryLocalLogin();
   // Try a normal login through the quorum. If the member is isolated, also try a local login. The first response wins.
   const tryQuorumLogin = (): void => void logInWithQuorum(options, login, call).catch(fail);
   queryAfterRestore(options.member, tryQuorumLogin, call);

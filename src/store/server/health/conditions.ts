@@ -66,7 +66,10 @@ export interface HealthInputs {
   readonly leadership: Pick<Leadership, 'flapping'>;
   readonly files: Pick<FileMonitor, 'damaged' | 'unreadable'>;
   readonly logDisk: LogDiskMonitor;
-  readonly stalls: Pick<StallDetector, 'isStalled' | 'poll' | 'hasNoticeFrom'>;
+  readonly stalls: Pick<
+    StallDetector,
+    'isStalled' | 'isAfterLeaderLoss' | 'poll' | 'hasNoticeFrom'
+  >;
   readonly quota: Pick<Quota, 'bytes' | 'alarm' | 'isUsedUp' | 'areDisksFull' | 'spaceCompaction'>;
   readonly space: Pick<DiskSpace, 'volumes' | 'intake' | 'isFreeing' | 'holdsCollector'>;
   readonly reports: Pick<SpaceReports, 'known' | 'successors'>;
@@ -92,7 +95,7 @@ export const conditions: { readonly [key: string]: ConditionCheck } = {
       remedy:
         'see the other warnings of this member, and check its disk and network. It serves clients again when it has caught up',
       failedCheck: 'linearizable_read',
-      outage,
+      outage: outage === 'stalled' && inputs.stalls.isAfterLeaderLoss ? 'partitioned' : outage,
       // Catching up after startup is normal.
       logDelayMs: inputs.member.hasCaughtUp ? 0 : 60_000,
     };

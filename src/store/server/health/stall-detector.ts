@@ -56,10 +56,17 @@ export class StallDetector {
   #waitedMs = 0;
   /** How long the probe has waited continuously while other members may have been serving clients. */
   #stalledAloneMs = 0;
+  /** How long this member has known a leader without interruption. */
+  #withLeaderMs = 0;
   #previous = { appliedIndex: 0, commitIndex: 0, revision: 0 };
 
   constructor(options: StallDetectorOptions) {
     this.#options = options;
+  }
+
+  /** Whether the stall may be explained by a time without a leader, which may have affected all members. */
+  get isAfterLeaderLoss(): boolean {
+    return this.#withLeaderMs < stallElectionTimeouts * this.#readTimeoutMs;
   }
 
   receive(from: string): void {
@@ -74,6 +81,7 @@ export class StallDetector {
   poll(status: RaftStatus): void {
     const { member } = this.#options;
     this.#expireNotices();
+    this.#withLeaderMs = status.leader === null ? 0 : this.#withLeaderMs + pollMs;
     if (this.#isProbing) this.#trackPendingProbe(status);
     else if (this.#needsProbe(status)) void this.#probeUntilHealthy();
     this.#previous = {

@@ -5,20 +5,20 @@ import type { Method, UnaryCall } from '../../../rpc/grpc/server.ts';
 import { apiError } from '../../api/errors.ts';
 import type { Member } from './member.ts';
 import { interrupted } from './outage.ts';
+import { quorumWaitMs } from './timeouts.ts';
 
-/** A member is isolated after this many election timeouts without a leader. etcd waits for two to three. */
-const isolationTimeouts = 2.5;
+/** A member is isolated after this many election timeouts without a leader, as in etcd. */
+const isolationTimeouts = 3;
 
-/** The shortest time without a leader that counts as isolation, in milliseconds. */
-const minLeaderlessMs = 1000;
+const pollMs = 250;
 
 export class Isolation {
   isIsolated = false;
   readonly #waiting = new Map<Pick<UnaryCall, 'isOver'>, () => void>();
 
   constructor(member: Member, clock: Clock, health: { durationMs(condition: 'leader'): number }) {
-    clock.every(minLeaderlessMs / 4, () => {
-      const limitMs = Math.max(minLeaderlessMs, isolationTimeouts * member.replica.patienceMs());
+    clock.every(pollMs, () => {
+      const limitMs = isolationTimeouts * quorumWaitMs(member);
       const isIsolated = health.durationMs('leader') >= limitMs || member.outage !== null;
       this.isIsolated = isIsolated;
       // Iterate over a copy, because a callback may register its call again.

@@ -26,7 +26,7 @@ import { decodeResult } from '../machine/results.ts';
 import type { StoreQuery } from '../machine/store-machine.ts';
 import { encodeUserCommand } from '../machine/user-command.ts';
 import { attempt, grpcErrorOf } from '../net/unary.ts';
-import type { Outage } from './outage.ts';
+import { isFromGoClient, type Outage, retriedByGo } from './outage.ts';
 
 /**
  * The minimum timeout of a request, in milliseconds, unless its client's deadline is sooner: see `Member.timeoutMs`. A
@@ -279,6 +279,8 @@ export class Member {
       attempt(call, () => {
         onEnd?.(commandOutcomeOf(outcome));
         if (outcome.kind !== 'done' && call.isOver) return;
+        const lacksLeader = outcome.kind === 'refused' && outcome.reason === 'noLeader';
+        if (lacksLeader && isFromGoClient(call)) return call.fail(retriedByGo);
         if (outcome.kind !== 'done') return call.fail(errorOf(outcome, call.account));
         const { refusal, revision, body } = decodeResult(outcome.result);
         this.#acknowledgedRevision = Math.max(this.#acknowledgedRevision, revision);

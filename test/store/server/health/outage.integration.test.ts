@@ -5,6 +5,7 @@ import { type TestContext, test } from 'node:test';
 import { Connection } from '../../../../src/lab/simulate/store/connection.ts';
 import type { Machine } from '../../../../src/lab/simulate/store/machine.ts';
 import { Rng } from '../../../../src/lab/simulate/store/rng.ts';
+import { userAgent } from '../../../../src/rpc/grpc/user-agent.ts';
 import { authenticateRequest } from '../../../../src/store/api/auth.ts';
 import { leaderRequest, lockRequest } from '../../../../src/store/api/concurrency.ts';
 import { doctorMethod } from '../../../../src/store/api/doctor.ts';
@@ -26,6 +27,7 @@ const read = rangeRequest.encode({ key: 'key' });
 const localRead = rangeRequest.encode({ key: 'key', serializable: true });
 const watch = watchRequest.encode({ createRequest: watchCreateRequest.create({ key: 'key' }) });
 const rejected = /etcdserver: (no leader|unhealthy cluster)$/;
+const ownClient = { 'user-agent': userAgent };
 const lockPath = '/v3lockpb.Lock/Lock';
 
 async function startCluster(options: Partial<WanOptions> = {}): Promise<WanCluster> {
@@ -45,8 +47,8 @@ async function startCluster(options: Partial<WanOptions> = {}): Promise<WanClust
   return cluster;
 }
 
-const call = (cluster: WanCluster, ...what: Parameters<WanCluster['begin']>): Promise<Buffer> =>
-  cluster.within(2000, cluster.begin(...what), what[1]);
+const call = (cluster: WanCluster, machine: Machine, path: string, request: Uint8Array) =>
+  cluster.within(2000, cluster.begin(machine, path, request, { metadata: ownClient }), path);
 
 function keepWriting(cluster: WanCluster, machine: Machine, bytes = 5000): () => void {
   const rng = new Rng(1);
@@ -60,7 +62,9 @@ function keepWriting(cluster: WanCluster, machine: Machine, bytes = 5000): () =>
 function open({ process }: Machine, path: string, request: Uint8Array) {
   assert.ok(process?.frontend);
   const result = { path, messages: [] as Buffer[], error: '' };
-  const sender = new Connection(process, process.frontend, Number.POSITIVE_INFINITY).call(path, {
+  const connection = new Connection(process, process.frontend, Number.POSITIVE_INFINITY);
+  connection.metadata = ownClient;
+  const sender = connection.call(path, {
     credentials: null,
     timeoutMs: Number.POSITIVE_INFINITY,
     onMessage: (message) => result.messages.push(message),
@@ -114,13 +118,17 @@ for (const [fault, begin] of Object.entries(faults)) {
       const [victim, other] = role === 'leader' ? [leader, follower] : [follower, leader];
       const lock = lockRequest.encode({ name: 'lock' });
       await call(cluster, other, lockPath, lock);
-      const requests = [
+      const resumable = [
         ['/etcdserverpb.Watch/Watch', watch],
         ['/etcdserverpb.Lease/LeaseKeepAlive', leaseRequest.encode({ ID: 1n })],
+      ] as const;
+      const waiting = [
         ['/v3electionpb.Election/Observe', leaderRequest.encode({ name: 'lock' })],
         ['/v3electionpb.Election/Campaign', lock],
         [lockPath, lock],
       ] as const;
+      // A partitioned member keeps the calls that clients do not repeat: see network-outage.integration.test.ts.
+      const requests = fault === 'a partition' ? resumable : [...resumable, ...waiting];
       const calls = requests.map(([path, request]) => open(victim, path, request));
       const health = open(victim, '/grpc.health.v1.Health/Watch', empty);
       await cluster.advance(100);
@@ -231,7 +239,8 @@ test('a partitioned member rejects waiting and new logins', async () => {
   const cluster = await startCluster();
   const [, follower] = cluster.byRole;
   const request = authenticateRequest.encode({ name: 'user' });
-  const logIn = () => cluster.begin(follower, 'Auth/Authenticate', request);
+  const logIn = () =>
+    cluster.begin(follower, 'Auth/Authenticate', request, { metadata: ownClient });
   cluster.hosts.partition([follower.address]);
   await assert.rejects(cluster.within(4500, logIn()), /Authenticate: .* no leader/);
   await assert.rejects(cluster.within(10, logIn()), /Authenticate: .* no leader/);
@@ -289,12 +298,13 @@ test('a Lock call interrupted by an outage keeps its key, so that its client can
   await call(cluster, leader, lockPath, lockWith(1n));
   const waiter = open(follower, lockPath, lockWith(2n));
   await cluster.advance(100);
-  cluster.hosts.partition([follower.address]);
+  const thaw = follower.volume.freeze();
+  keepWriting(cluster, leader, 10);
   await cluster.until('aborting the Lock call', () => waiter.error !== '');
   await call(cluster, leader, 'Lease/LeaseRevoke', leaseRequest.encode({ ID: 1n }));
   await call(cluster, leader, lockPath, lockWith(2n));
 
-  cluster.hosts.partition([]);
+  thaw();
   await cluster.advance(10_000);
 
   const request = rangeRequest.encode({ key: 'lock/2' });
@@ -313,4 +323,38 @@ test('a follower whose disk fills up revokes the lease that it created for a wai
   follower.volume.fill(true);
   keepWriting(cluster, leader);
   await cluster.until('revoking the lease', () => leaseCount() === 1, 6000);
+});
+
+test('a write that is in flight when its member leaves service still succeeds', async (t) => {
+  const cluster = await startCluster();
+  const [leader] = cluster.byRole;
+  const end = faults['a hung state machine'](leader, cluster, t);
+  const put = cluster.begin(leader, 'KV/Put', putRequest.encode({ key: 'key' }));
+  put.catch(() => {});
+  await cluster.advance(5000);
+  assert.equal(outagesOf(cluster), 1);
+  end();
+  await cluster.within(1000, put);
+});
+
+test('a Lock call that is cancelled during a partition keeps its key, which its client may be using on another member', async () => {
+  const cluster = await startCluster();
+  const [leader, follower] = cluster.byRole;
+  const lockWith = (lease: bigint) => lockRequest.encode({ name: 'lock', lease });
+  for (const ID of [1n, 2n])
+    await call(cluster, leader, 'Lease/LeaseGrant', leaseGrantRequest.encode({ ID, TTL: 60 }));
+  await call(cluster, leader, lockPath, lockWith(1n));
+  const waiter = cluster.begin(follower, lockPath, lockWith(2n), { timeoutMs: 6000 });
+  waiter.catch(() => {});
+  await cluster.advance(100);
+  cluster.hosts.partition([follower.address]);
+  await assert.rejects(cluster.within(7000, waiter), /deadline exceeded/);
+  await call(cluster, leader, 'Lease/LeaseRevoke', leaseRequest.encode({ ID: 1n }));
+  await call(cluster, leader, lockPath, lockWith(2n));
+
+  cluster.hosts.partition([]);
+  await cluster.advance(10_000);
+
+  const request = rangeRequest.encode({ key: 'lock/2' });
+  assert.equal((await cluster.call(1000, leader, 'KV/Range', request, rangeResponse)).count, 1);
 });

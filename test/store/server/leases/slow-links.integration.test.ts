@@ -121,7 +121,7 @@ test('a partitioned leader renews no leases, and a follower retries with the nex
   cluster.hosts.partition([leader.address]);
   const refused = assert.rejects(
     cluster.begin(leader, keepAlive, api.leaseRequest.encode({ ID })),
-    /out of service/,
+    /no leader/,
   );
   assert.equal(await renew(cluster, follower, ID, 3000), 5);
   await cluster.within(8000, refused);

@@ -330,7 +330,7 @@ function createMethods(options: ServicesOptions, parts: Parts): Services['method
   const { hub, leaseTimes: times, admission, space, garbage, health, tokens } = parts;
   const { machine, thresholds, loop } = member;
   const reads = new ReadScheduler(thresholds, clock, loop);
-  const isolation = new Isolation(member, clock, health);
+  const isolation = new Isolation(member, clock);
   const checkLeases = leaseMemoryCheck(() => machine.leases, thresholds.leasesBytes, problems);
   const limits = { admission, checkLeases, ...flags };
   const randomLeaseId = (): bigint => newLeaseId(host.randomBytes);

@@ -67,12 +67,6 @@ export class Health {
     return this.#open;
   }
 
-  /** How long a condition has held; 0 if it did not hold at the last evaluation. */
-  durationMs(key: string): number {
-    const nowMs = this.#options.clock.now();
-    return nowMs - (this.#open.get(key)?.sinceMs ?? nowMs);
-  }
-
   get alarms(): Alarm[] {
     const all = [...this.evaluate().values()].flatMap(({ alarm }) => alarm ?? []);
     return (['NOSPACE', 'CORRUPT'] as const).flatMap((name) => {

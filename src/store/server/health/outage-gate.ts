@@ -70,7 +70,7 @@ export class OutageGate {
         this.#track(path, call);
         return method.handle(call);
       }
-      // gRPC retries after REFUSED_STREAM at once. After other errors, etcd's Go client retries some streams late or never.
+      // gRPC retries a refused stream at once. After an error, etcd's Go client retries some streams late or never.
       call.refuseStream?.();
       call.fail(rejectionOf(call, outage));
       return { onMessage() {}, onEnd() {} };

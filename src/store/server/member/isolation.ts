@@ -5,10 +5,12 @@ import type { Method, UnaryCall } from '../../../rpc/grpc/server.ts';
 import { apiError } from '../../api/errors.ts';
 import type { Member } from './member.ts';
 import { interrupted } from './outage.ts';
-import { quorumWaitMs } from './timeouts.ts';
 
-/** A member is isolated after this many election timeouts without a leader, as in etcd. */
-const isolationTimeouts = 3;
+/** A member is isolated after this many election timeouts without a leader. etcd waits for two to three. */
+const isolationTimeouts = 2.5;
+
+/** The shortest time without a leader that counts as isolation. It is the same as in etcd with its default timers. */
+const minLeaderlessMs = 3000;
 
 const pollMs = 250;
 
@@ -16,10 +18,12 @@ export class Isolation {
   isIsolated = false;
   readonly #waiting = new Map<Pick<UnaryCall, 'isOver'>, () => void>();
 
-  constructor(member: Member, clock: Clock, health: { durationMs(condition: 'leader'): number }) {
+  constructor(member: Member, clock: Clock) {
+    let leaderlessMs = 0;
     clock.every(pollMs, () => {
-      const limitMs = isolationTimeouts * quorumWaitMs(member);
-      const isIsolated = health.durationMs('leader') >= limitMs || member.outage !== null;
+      leaderlessMs = member.replica.leader === null ? leaderlessMs + pollMs : 0;
+      const limitMs = Math.max(minLeaderlessMs, isolationTimeouts * member.replica.patienceMs());
+      const isIsolated = leaderlessMs > limitMs || member.outage !== null;
       this.isIsolated = isIsolated;
       // Iterate over a copy, because a callback may register its call again.
       for (const [call, action] of [...this.#waiting]) {

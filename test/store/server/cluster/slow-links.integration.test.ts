@@ -123,9 +123,7 @@ test('with --election-timeout set, a member without a leader considers itself is
   const [, follower] = cluster.byRole;
   const member = memberAt(follower);
   let isIsolated = false;
-  assert.ok(follower.process?.frontend);
-  const { health } = follower.process.frontend.services;
-  new Isolation(member, cluster.world.clock, health).onIsolated({ isOver: false }, () => {
+  new Isolation(member, cluster.world.clock).onIsolated({ isOver: false }, () => {
     isIsolated = true;
   });
   cluster.hosts.partition([follower.address]);

@@ -3,12 +3,14 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { ActiveFaults } from '../../../../src/lab/simulate/store/active-faults.ts';
+import { Connection } from '../../../../src/lab/simulate/store/connection.ts';
 import { Machine } from '../../../../src/lab/simulate/store/machine.ts';
 import {
   type FaultKind,
   faults,
   type TransientFault,
 } from '../../../../src/lab/simulate/store/transient-faults.ts';
+import { userAgent } from '../../../../src/rpc/grpc/user-agent.ts';
 import { WriteBatches } from '../../../../src/store/server/batching/write-batches.ts';
 import { Health } from '../../../../src/store/server/health/health.ts';
 import { LogDiskMonitor } from '../../../../src/store/server/health/log-disk-monitor.ts';
@@ -40,6 +42,20 @@ for (const target of ['leader', 'follower', 'all'] as const)
     const fault = { kind: 'a partition', target, restarts: false, repeats: true } as const;
     assert.equal(await firstViolationWith(fault), 'nothing');
   });
+
+test("the store simulator detects members that use up a client's retries in a total partition", async (t) => {
+  const { call } = Connection.prototype;
+  // Members reject this package's client at once, but the simulated client gives up like etcd's Go client.
+  const callAsOwnClient: typeof call = function (this: Connection, ...args) {
+    this.metadata = { 'user-agent': userAgent };
+    return call.apply(this, args);
+  };
+  t.mock.method(Connection.prototype, 'call', callAsOwnClient);
+  assert.match(
+    await firstViolationWith({ kind: 'a partition', target: 'all', restarts: false }, 30),
+    /^a call whose deadline outlasts the fault does not fail: a read fails after 100 attempts/,
+  );
+});
 
 test('a member whose disk freezes twice serves again at once', async () => {
   const fault = {

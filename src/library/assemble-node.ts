@@ -83,6 +83,9 @@ export async function startNodeOn<Command, Query, Result, Snapshot>(
     get hasCaughtUp() {
       return supervisor.hasCaughtUp;
     },
+    get isStalled() {
+      return supervisor.isStalled;
+    },
   });
   admin = createAdminServices(host, options, supervisor, clock, seed);
   return new RaftNode<Command, Query, Result>(id, {

@@ -17,6 +17,7 @@ import { ApplyLag } from './apply-lag.ts';
 import type { ControlOutcome } from './controls.ts';
 import { Dispatcher } from './dispatcher.ts';
 import { Effects } from './effects.ts';
+import { FollowerStall } from './follower-stall.ts';
 import { ForwardedRequests } from './forwarded-requests.ts';
 import type { MachineLoad } from './observer.ts';
 import type { Operation, Outcome } from './operation.ts';
@@ -66,6 +67,7 @@ export class Replica<Command, Query, Result> {
   readonly #forwarded: ForwardedRequests<Command, Result>;
   readonly #ticks: Ticks;
   readonly #applyLag: ApplyLag;
+  readonly #stall = new FollowerStall();
   /** The last time that a large message was known to be in transit on any link. */
   #lastSlowTransferMs = Number.NEGATIVE_INFINITY;
   /** The operations of this node's clients, without internal commands. */
@@ -169,6 +171,24 @@ export class Replica<Command, Query, Result> {
    */
   get hasCaughtUp(): boolean {
     return this.#core.view.appliedIndex >= this.#dispatcher.firstSessionIndex;
+  }
+
+  /**
+   * Whether this follower has been unable to reach its leader, or to get committed entries from it, for several
+   * seconds. A slow transfer counts as progress.
+   */
+  get isStalled(): boolean {
+    const sinceMs = this.#updateStall();
+    if (sinceMs === null) return false;
+    const waitedMs = this.#options.clock.now() - Math.max(sinceMs, this.#lastSlowTransferMs);
+    return waitedMs >= slowGraceMs + this.patienceMs();
+  }
+
+  #updateStall(): number | null {
+    const { id, clock } = this.#options;
+    const { leader } = this;
+    if (leader === null || leader === id) return null;
+    return this.#stall.update(this.#core.view, this.#canServe(leader), clock.now());
   }
 
   /** The number of pending requests, including those forwarded by other nodes. */
@@ -353,6 +373,7 @@ export class Replica<Command, Query, Result> {
     if (kind === 'appendRequest' || kind === 'heartbeatRequest' || kind === 'commitHint') {
       this.#applyLag.recordCommitIndex(message.commitIndex);
       this.#updateApplyLag();
+      this.#updateStall();
     }
     switch (message.kind) {
       case 'forwardRequest': {

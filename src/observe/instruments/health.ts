@@ -9,16 +9,20 @@ const maxLagEntries = 1_000;
 const replayingReason =
   'the node has not yet applied all entries that were committed before it started';
 
+const stalledReason = 'the node cannot reach the leader, or receives no entries from it';
+
 /**
  * Builds a node's health checks. Liveness fails if the node has halted, because only a restart can fix that. Readiness
- * also fails if the node is not a member, knows no leader, or lags behind.
+ * also fails if the node is not a member, knows no leader, cannot follow it, or lags behind.
  *
  * @param readStatus returns the node's status, or undefined before it has started
  * @param hasCaughtUp see `Replica.hasCaughtUp`
+ * @param isStalled see `Replica.isStalled`
  */
 export function nodeHealth(
   readStatus: () => RaftStatus | undefined,
   hasCaughtUp: () => boolean,
+  isStalled: () => boolean,
 ): HealthChecks {
   const statusCheck = (
     name: string,
@@ -39,7 +43,10 @@ export function nodeHealth(
     readyz: [
       statusCheck('running', whyStopped),
       statusCheck('member', whyNotMember),
-      statusCheck('leader', ({ leader }) => (leader === null ? 'no leader is known' : null)),
+      statusCheck('leader', ({ leader }) => {
+        if (leader === null) return 'no leader is known';
+        return isStalled() ? stalledReason : null;
+      }),
       statusCheck(
         'caught-up',
         (status) => whyBehind(status) ?? (hasCaughtUp() ? null : replayingReason),

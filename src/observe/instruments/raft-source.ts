@@ -8,6 +8,7 @@ import { wallSeconds } from '../metrics/wall-clock.ts';
 export interface ScrapedReplica {
   status(): RaftStatus;
   readonly hasCaughtUp: boolean;
+  readonly isStalled?: boolean;
   measures?(node: NodeId): LinkMeasures | null;
 }
 
@@ -44,6 +45,11 @@ export class RaftSource {
   /** See `Replica.hasCaughtUp`. */
   get hasCaughtUp(): boolean {
     return this.#replica?.hasCaughtUp ?? false;
+  }
+
+  /** See `Replica.isStalled`. */
+  get isStalled(): boolean {
+    return this.#replica?.isStalled ?? false;
   }
 
   /** Returns the latency and backlog measured on the link to `node`, or null if the transport has none. */

@@ -51,6 +51,7 @@ export function registerRaftMetrics(
     nodeHealth(
       () => source.status(),
       () => source.hasCaughtUp,
+      () => source.isStalled,
     ),
   );
   // The order of registration is the order of the families in a scrape.

@@ -24,11 +24,13 @@ function failures(
   probe: 'livez' | 'readyz',
   state: State | null,
   hasCaughtUp = true,
+  isStalled = false,
 ): { [name: string]: string } {
   const status = state === null ? undefined : ({ ...follower, ...state } as RaftStatus);
   const checks: readonly HealthCheck[] = nodeHealth(
     () => status,
     () => hasCaughtUp,
+    () => isStalled,
   )[probe];
   return Object.fromEntries(
     checks.flatMap(({ name, check }) => {
@@ -47,6 +49,13 @@ test('a node without a leader is alive but not ready', () => {
   const state = { leader: null, role: 'preCandidate' };
   assert.deepEqual(failures('readyz', state), { leader: 'no leader is known' });
   assert.deepEqual(failures('livez', state), {});
+});
+
+test('a follower that cannot follow its leader is alive but not ready', () => {
+  assert.deepEqual(failures('readyz', {}, true, true), {
+    leader: 'the node cannot reach the leader, or receives no entries from it',
+  });
+  assert.deepEqual(failures('livez', {}, true, true), {});
 });
 
 test("a node counts as caught up if it lags only slightly behind the leader's commit index", () => {

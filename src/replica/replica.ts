@@ -48,6 +48,9 @@ const isLargeEntry = ({ bytes }: { readonly bytes: number }): boolean => bytes >
 /** While a large entry is uncommitted, request deadlines are extended in steps of this many milliseconds. */
 const largeEntryPollMs = 1000;
 
+/** During this many failed campaigns of one node, the others have had ample time to elect a leader without it. */
+const leaderlessCampaigns = 5;
+
 /**
  * One node of a replicated state machine. It owns a core, a state machine and their open requests,
  * and connects them to the store, the transport and the clock in its options.
@@ -162,6 +165,11 @@ export class Replica<Command, Query, Result> {
   /** The leader as far as this node knows, or null. */
   get leader(): NodeId | null {
     return this.#isStopped ? null : this.#dispatcher.leader;
+  }
+
+  /** Whether this node has failed to find a leader for several election timeouts. */
+  get isLeaderless(): boolean {
+    return this.#core.view.campaigns > leaderlessCampaigns;
   }
 
   /**

@@ -40,7 +40,7 @@ export interface StartOptions<Command, Query, Result>
   readonly guard: Guard | null;
   readonly links: Omit<
     ConnectOptions<SessionCommand<Command>, SessionResult<Result>>,
-    'id' | 'guard' | 'clock' | 'seed' | 'receive' | 'lost' | 'alive' | 'measured'
+    'id' | 'guard' | 'clock' | 'seed' | 'receive' | 'lost' | 'alive' | 'measured' | 'isLeaderless'
   >;
   /** False while the node should not receive priority-based leadership transfers. Default: true. */
   readonly mayLead?: () => boolean;
@@ -84,6 +84,7 @@ export async function startReplica<Command, Query, Result>(
       lost: (peer) => replica?.notePeerLost(peer),
       alive: (peer) => replica?.notePeerAlive(peer),
       measured: (peer) => replica?.notePeerMeasured(peer),
+      isLeaderless: () => replica?.isLeaderless ?? false,
     });
     onConnected?.(connection);
   };

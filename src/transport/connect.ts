@@ -48,6 +48,7 @@ export interface ConnectOptions<Command, Result> {
   /** See `NetworkPlace`. */
   readonly alive: (peer: NodeId) => void;
   readonly measured: (peer: NodeId) => void;
+  readonly isLeaderless: () => boolean;
   readonly onMalformed: (from: string, reason: string) => void;
   /** Receives the out-of-band messages that another node has sent with `sendOutOfBand`. */
   readonly onOutOfBand?: (from: string, bytes: Uint8Array) => void;
@@ -105,6 +106,7 @@ export async function connect<Command, Result>(
       alive(asNodeId(peer));
     },
     measured: (peer) => measured(asNodeId(peer)),
+    isLeaderless: options.isLeaderless,
     added: (peer) => relaying?.add(asNodeId(peer)),
     removed(peer) {
       relaying?.remove(asNodeId(peer));

@@ -171,6 +171,15 @@ export class LinkMeter {
     );
   }
 
+  /**
+   * Whether data is stuck on the bulk connection while the main connection still responds, as in an MTU black hole.
+   * The arguments are those of `isPeerDead`.
+   */
+  isBulkStuck(mainMs: number, bulkMs: number): boolean {
+    const stuckMs = Math.min(bulkMs, this.#backlogMs);
+    return mainMs < this.silenceMs && stuckMs >= this.silenceMs;
+  }
+
   /** Whether to ping on the bulk connection. While it is idle, it needs only occasional keepalive pings. */
   needsBulkPing(silentMs: number): boolean {
     return this.#lanes.bulk.waitingBytes > 0 || silentMs >= silenceMs;

@@ -39,6 +39,11 @@ export interface NetworkPlace {
   alive?(peer: string): void;
   /** `Links.measures` may have new measurements for this peer. */
   measured?(peer: string): void;
+  /**
+   * Whether this node has failed to find a leader for several election timeouts. A network that keeps a partly working
+   * link closed should then open it, because the cluster may need that link.
+   */
+  isLeaderless?(): boolean;
   /** The network has a new node, to which messages may be sent from now on. */
   added(peer: string): void;
   /** Called when a node is permanently removed from the network. */

@@ -188,6 +188,7 @@ export class TcpNetwork implements Network {
         onLost: () => endpoint.lost(to),
         onAlive: () => endpoint.alive?.(to),
         onMeasured: () => endpoint.measured?.(to),
+        isLeaderless: () => endpoint.isLeaderless?.() ?? false,
       });
       links.set(to, link);
     };

@@ -135,3 +135,14 @@ test('a handshake delta that is malformed or inflates beyond the limit is reject
   const long = new HandshakeDeltas().encode(' '.repeat(maxHelloBytes + 1));
   assert.throws(() => new HandshakeDeltas().decode(long), RangeError);
 });
+
+test('the bulk connection is stuck only if data waits on it in silence while the main connection responds', () => {
+  const { meter, time } = meterAfter(1, 1);
+  assert.equal(meter.isBulkStuck(0, 2500), false, 'an idle connection');
+  meter.lanes.bulk.recordWritten(3000);
+  meter.lanes.bulk.recordPing(time.ms);
+  time.ms += 5000;
+  assert.equal(meter.isBulkStuck(0, 500), false, 'a thin link, on which bytes still arrive');
+  assert.equal(meter.isBulkStuck(5000, 5000), false, 'a partition');
+  assert.equal(meter.isBulkStuck(0, 5000), true);
+});

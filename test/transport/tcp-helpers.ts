@@ -53,6 +53,7 @@ export interface TestNodeOptions extends Partial<TcpNetworkOptions> {
   readonly clock?: Clock;
   readonly gate?: NetworkPlace['gate'];
   readonly receive?: NetworkPlace['receive'];
+  readonly isLeaderless?: () => boolean;
 }
 
 export async function openTestNode(
@@ -66,6 +67,7 @@ export async function openTestNode(
     clock = eventLoopClock,
     receive,
     gate,
+    isLeaderless,
     ...rest
   } = options;
   const received: string[] = [];
@@ -87,6 +89,7 @@ export async function openTestNode(
     isDurable,
     clock,
     ...(gate && { gate }),
+    ...(isLeaderless && { isLeaderless }),
     random: createRandom(id.charCodeAt(0)),
     receive:
       receive ?? ((from, message) => received.push(`${from}: ${Buffer.from(message).toString()}`)),

@@ -8,6 +8,7 @@ import { joinBody, parseAddress } from '../../src/transport/tcp/hello.ts';
 import { trusted } from './certificates.ts';
 import {
   addressOf,
+  eventLoopClock,
   freeAddresses,
   listenLocally,
   openTestNode,
@@ -187,4 +188,59 @@ test('a peer from an earlier release gets one connection, and only frame kinds t
     frames.map(({ kind }) => kind).filter((kind) => kind !== 'ping'),
   );
   assert.deepEqual(kinds, [['hello', 'greeting', 'message', 'message']]);
+});
+
+/**
+ * Sends a large message from a to b through a proxy, and checks that the link closes and stays closed. While the hole
+ * is open, a connection stops at its first large chunk, and is reset after `resetMs`.
+ */
+async function throughBlackHole(t: TestContext, options: TestNodeOptions = {}, resetMs = 60_000) {
+  const addresses = await freeAddresses('a', 'b');
+  const hole = { isOpen: true };
+  const proxy = createServer((client) => {
+    const upstream = connect(parseAddress(addresses['b'] ?? ''));
+    let isBlocked = false;
+    client.on('data', (chunk: Buffer) => {
+      if (!isBlocked && hole.isOpen && chunk.length > 1400) {
+        isBlocked = true;
+        eventLoopClock.after(resetMs, () => client.destroy());
+      }
+      if (!isBlocked) upstream.write(chunk);
+    });
+    upstream.pipe(client);
+    client.on('error', () => {}).on('close', () => upstream.destroy());
+    upstream.on('error', () => {}).on('close', () => client.destroy());
+  });
+  t.after(() => proxy.close());
+  const b = await open(t, 'b', addresses);
+  const a = await open(t, 'a', { ...addresses, b: addressOf(await listenLocally(proxy)) }, options);
+  await until('a is connected', () => a.events.includes('connected b'));
+  a.events.length = 0;
+  a.links.send('b', Buffer.alloc(3000), 'bulk');
+  await until('the link is closed', () => a.events.some((it) => it.startsWith('disconnected')));
+  await sleep(10_000);
+  assert.ok(!a.events.includes('connected b'));
+  assert.match(a.events.join(), /large packets get no answer: check the MTU/);
+  return { a, b, hole };
+}
+
+test('a link that drops large packets stays closed until they pass again', async (t) => {
+  const { a, b, hole } = await throughBlackHole(t);
+  hole.isOpen = false;
+  await until('a is connected', () => a.events.includes('connected b'));
+  a.links.send('b', Buffer.alloc(3000, 'x'), 'bulk');
+  await until('the message has arrived', () => b.received.includes(`a: ${'x'.repeat(3000)}`));
+});
+
+test('a link that drops large packets stays closed if TCP gives up before the keepalive does', async (t) => {
+  await throughBlackHole(t, {}, 7000);
+});
+
+test('a link that drops large packets opens for small ones if the node finds no leader', async (t) => {
+  let isLeaderless = false;
+  const { a, b } = await throughBlackHole(t, { isLeaderless: () => isLeaderless });
+  isLeaderless = true;
+  await until('a is connected', () => a.events.includes('connected b'));
+  a.send('b', 'small');
+  await until('the message has arrived', () => b.received.includes('a: small'));
 });

@@ -122,6 +122,13 @@ const closedByPeerError = (socket: Socket): ConnectionError =>
 const failedHandshake = (reason: string): ConnectionError =>
   new ConnectionError('handshake', `the TLS handshake has failed: ${reason}`);
 
+/** The error for a node that has accepted a connection, but has not answered a padded hello frame. */
+export const blackHoleError = (): Error =>
+  new ConnectionError(
+    'silent',
+    'the port accepts connections, but large packets get no answer: check the MTU of the path',
+  );
+
 /** The error for a node that has not answered within `ms` milliseconds. */
 export const timeoutErrorOf = (socket: Socket, ms: number): Error =>
   socket.connecting

@@ -70,8 +70,10 @@ export function connectTo(
   return socket;
 }
 
+/** @param paddingBytes the number of spaces after the JSON, which every version ignores */
 export function helloBody(
   hello: Omit<Hello, 'protocol' | 'version' | 'oldestVersion'>,
+  paddingBytes = 0,
 ): Uint8Array {
   const whole: Hello = {
     protocol: 'raftwright',
@@ -79,7 +81,7 @@ export function helloBody(
     oldestVersion,
     ...hello,
   };
-  return new TextEncoder().encode(JSON.stringify(whole));
+  return new TextEncoder().encode(JSON.stringify(whole) + ' '.repeat(paddingBytes));
 }
 
 /** @throws Error if the hello frame is malformed, or comes from an incompatible node */

@@ -184,6 +184,9 @@ export const maxClosedPortRetryMs = 250;
 export const helloTimeoutMs = 3000;
 export const maxHelloTimeoutMs = 12_000;
 
+/** The padding of a hello frame that tests whether a link carries large packets. It fills a jumbo frame. */
+export const helloPaddingBytes = 9000;
+
 /** How long a rejected client has to read the reason, in milliseconds. */
 export const closeTimeoutMs = 1000;
 

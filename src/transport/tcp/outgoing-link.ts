@@ -4,6 +4,10 @@
  *
  * Each message is written once, to a connection that is open at that time. If that connection
  * fails, the message is lost, and is never written to the next one. So no message arrives twice.
+ *
+ * A path that drops only large packets (an MTU black hole) carries heartbeats but no entries, so it would keep a leader
+ * that cannot commit. If a link ends while its bulk connection is stuck, the next hello is padded. The link
+ * stays closed until large packets pass, and the layers above handle it like any broken link.
  */
 
 import { messageOf } from '../../common/message-of.ts';
@@ -13,7 +17,7 @@ import type { Checkpoint, Gate } from '../gate.ts';
 import { HandshakeDeltas } from '../handshake-deltas.ts';
 import type { LinkMeter } from '../link-meter.ts';
 import type { Lane } from '../network.ts';
-import { ConnectionError, dialErrorOf, timeoutErrorOf } from './errors.ts';
+import { blackHoleError, ConnectionError, dialErrorOf, timeoutErrorOf } from './errors.ts';
 import { type Frame, FrameReader, headerBytes, parsePong } from './frames.ts';
 import {
   type Address,
@@ -26,6 +30,7 @@ import {
 import {
   closeTimeoutMs,
   firstRetryMs,
+  helloPaddingBytes,
   helloTimeoutMs,
   maxClosedPortRetryMs,
   maxHelloTimeoutMs,
@@ -60,6 +65,8 @@ export interface OutgoingLinkOptions {
   readonly onAlive: () => void;
   /** Called when the meter may have new measurements. */
   readonly onMeasured: () => void;
+  /** See `NetworkPlace`. */
+  readonly isLeaderless: () => boolean;
 }
 
 export class OutgoingLink {
@@ -74,6 +81,8 @@ export class OutgoingLink {
   #isClosed = false;
   /** Messages were lost since `onLost` was last called. */
   #hasLost = false;
+  /** Whether the next hello frame is padded, because the bulk connection was last seen stuck. */
+  #isPadded = false;
   #retryMs = firstRetryMs;
   #helloTimeoutMs = helloTimeoutMs;
   #helloAtMs = 0;
@@ -155,10 +164,8 @@ export class OutgoingLink {
     const { from, to, cluster, incarnation, isDurable, about, gate, clock } = this.#options;
     const lane = this.#openLane('main', () => {
       const credentials = checkpoint?.greeting();
-      lane.writeFrame(
-        'hello',
-        helloBody({ cluster, from, to, life: incarnation, isDurable, about, credentials }),
-      );
+      const hello = { cluster, from, to, life: incarnation, isDurable, about, credentials };
+      lane.writeFrame('hello', helloBody(hello, this.#isPadded ? helloPaddingBytes : 0));
       this.#helloAtMs = clock.now();
     });
     const { socket } = lane;
@@ -176,12 +183,30 @@ export class OutgoingLink {
     this.#checkpoint = checkpoint;
     this.#hasPeerHandshake = false;
     this.#isAccepted = false;
+    this.#awaitWelcome(lane);
+  }
+
+  /** Closes the connection if the peer does not answer in time, or if its padding is no longer useful. */
+  #awaitWelcome({ socket }: OutgoingLane): void {
+    const { clock, isLeaderless } = this.#options;
     const timeoutMs = this.#helloTimeoutMs;
-    this.#cancelTimer = clock.after(timeoutMs, () => {
+    const cancelTimeout = clock.after(timeoutMs, () => {
       // If TCP connected but the reply timed out, the link may just be slow, so allow more time on the next attempt.
       if (!socket.connecting) this.#helloTimeoutMs = Math.min(2 * timeoutMs, maxHelloTimeoutMs);
-      socket.destroy(timeoutErrorOf(socket, timeoutMs));
+      const isBlackHole = this.#isPadded && !socket.connecting;
+      socket.destroy(isBlackHole ? blackHoleError() : timeoutErrorOf(socket, timeoutMs));
     });
+    // A link that carries only small packets is better than none if the cluster cannot elect a leader without it.
+    const cancelPolling = clock.every(pingIntervalMs, () => {
+      if (!this.#isPadded || !isLeaderless()) return;
+      this.#isPadded = false;
+      this.#retryMs = firstRetryMs;
+      socket.destroy(blackHoleError());
+    });
+    this.#cancelTimer = () => {
+      cancelTimeout();
+      cancelPolling();
+    };
   }
 
   /**
@@ -257,6 +282,7 @@ export class OutgoingLink {
     const { clock, observer, to, meter } = this.#options;
     if (!this.#hasPeerHandshake) this.#checkHandshake(null);
     this.#isAccepted = true;
+    this.#isPadded = false;
     this.#retryMs = firstRetryMs;
     this.#helloTimeoutMs = helloTimeoutMs;
     meter.recordRoundTrip(clock.now() - this.#helloAtMs);
@@ -296,6 +322,8 @@ export class OutgoingLink {
     const bulk = this.#bulk;
     const mainMs = main.silentPolls++ * pingIntervalMs;
     const bulkMs = bulk === null ? mainMs : bulk.silentPolls++ * pingIntervalMs;
+    // Decide at each poll, because the kernel may give up on the bulk connection before `isPeerDead` does.
+    this.#isPadded = meter.isBulkStuck(mainMs, bulkMs);
     if (meter.isPeerDead(mainMs, bulkMs))
       main.socket.destroy(
         new ConnectionError(

@@ -55,7 +55,7 @@ const transientRemedies: Remedies = {
   unreachable: ({ peerName, addressRemedy }) =>
     phrase`check that the machine of ${peerName} is up, and that no firewall drops the packets. If the address is wrong, ${addressRemedy}`,
   silent: ({ peerName }) =>
-    `check that the process of ${peerName} is not stopped or overloaded, and that no other program is using its port`,
+    `check that the process of ${peerName} is not stopped or overloaded, that no other program is using its port, and that the path carries packets of the full MTU`,
   hungUp: ({ peerName, addressRemedy }) =>
     phrase`if ${peerName} listens on https, its address must begin with https: ${addressRemedy}. If a proxy is in between, check that ${peerName} is running`,
   tlsHungUp: ({ peerName }) =>

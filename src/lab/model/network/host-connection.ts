@@ -12,7 +12,10 @@ import type { LinkMeter } from '../../../transport/link-meter.ts';
 import type { Lane } from '../../../transport/network.ts';
 import { headerBytes, pongFrame } from '../../../transport/tcp/frames.ts';
 import {
+  firstRetryMs,
+  helloPaddingBytes,
   maxClosedPortRetryMs,
+  maxHelloTimeoutMs,
   maxRetryMs,
   pingIntervalMs,
 } from '../../../transport/tcp/options.ts';
@@ -38,8 +41,10 @@ export interface ConnectionOptions {
   /** The address that was dialled. */
   readonly address: string;
   readonly meter: LinkMeter;
+  /** Whether the hello frame is padded: see outgoing-link.ts. */
+  readonly isPadded: boolean;
   /** Schedules another connection attempt after this connection has closed. */
-  readonly reconnect: (retryMs: number) => void;
+  readonly reconnect: (retryMs: number, isPadded: boolean) => void;
 }
 
 /**
@@ -63,6 +68,8 @@ interface Socket {
   readonly back: Stream;
   readonly sending: SendingMeter;
   readonly receiving: ReceivingMeter;
+  /** The number of ping intervals since the last pong. */
+  silentPolls: number;
 }
 
 export class Connection {
@@ -75,6 +82,7 @@ export class Connection {
   #stopPings: Cancel = () => {};
   #lastBulkPongMs = 0;
   #isEstablished = false;
+  #isPadded: boolean;
   /** Why the connection attempt failed. */
   error: ConnectionError | null = null;
   #isBroken = false;
@@ -84,6 +92,7 @@ export class Connection {
     this.#options = options;
     this.dialer = dialer;
     this.address = address;
+    this.#isPadded = options.isPadded;
     this.#local = endAt(dialer);
     dialer.connections.add(this);
     this.#local.checkpoint = dialer.place.gate?.watch(to, {
@@ -113,11 +122,14 @@ export class Connection {
         back: back.open(clock),
         sending: meter.lanes[lane],
         receiving: new ReceivingMeter(acceptor.place.clock.now() + roundTripMs),
+        silentPolls: 0,
       });
     open('main');
     const helloAtMs = clock.now() + roundTripMs;
     const handshake = this.#local.checkpoint?.greeting() ?? null;
-    this.#sendFrame(remote, handshake?.length ?? 0, () => {
+    const paddingBytes = this.#isPadded ? helloPaddingBytes : 0;
+    this.#stopPings = clock.every(pingIntervalMs, () => this.#checkBlockedHello(helloAtMs));
+    this.#sendFrame(remote, (handshake?.length ?? 0) + paddingBytes, () => {
       this.#accept(remote, handshake);
       this.#sendFrame(this.#local, 0, () => {
         meter.recordRoundTrip(clock.now() - helloAtMs);
@@ -125,6 +137,26 @@ export class Connection {
         this.#begin(remote);
       });
     });
+  }
+
+  /** Gives up a hello frame that is stuck in an MTU black hole. */
+  #checkBlockedHello(helloAtMs: number): void {
+    const { place } = this.dialer;
+    if (!this.#sockets.get('main')?.out.isBlocked()) return;
+    if (this.#isPadded && place.isLeaderless?.()) {
+      this.#isPadded = false;
+      this.break(0, firstRetryMs);
+    } else if (place.clock.now() - helloAtMs >= maxHelloTimeoutMs) this.break(0, maxRetryMs);
+  }
+
+  /** Detects a connection that is stuck in an MTU black hole. Other faults call `silence` instead. */
+  #checkBlockedLanes(): void {
+    const { meter } = this.#options;
+    const sockets = [...this.#sockets.values()];
+    const [mainMs = 0, bulkMs = 0] = sockets.map((socket) => socket.silentPolls++ * pingIntervalMs);
+    if (!sockets.some(({ out }) => out.isBlocked()) || !meter.isPeerDead(mainMs, bulkMs)) return;
+    this.#isPadded = meter.isBulkStuck(mainMs, bulkMs);
+    this.break(0, firstRetryMs);
   }
 
   /** @throws Error with the reason if the inbound connection is rejected */
@@ -156,9 +188,12 @@ export class Connection {
     const { dialer, to, meter } = this.#options;
     const { place, options } = dialer;
     this.#isEstablished = true;
+    this.#isPadded = false;
+    this.#stopPings();
     this.#lastBulkPongMs = place.clock.now();
     this.#ping('main');
     this.#stopPings = place.clock.every(pingIntervalMs, () => {
+      this.#checkBlockedLanes();
       this.#ping('main');
       if (meter.needsBulkPing(place.clock.now() - this.#lastBulkPongMs)) this.#ping('bulk');
       place.measured?.(to);
@@ -227,14 +262,15 @@ export class Connection {
         if (hasEnd) onDelivered?.();
         const arrival = { bytes, hasPing: onDelivered === null, hasEnd, isUnfinished: !hasEnd };
         const pong = socket.receiving.recordArrival(arrival, remote.host.place.clock.now());
-        if (pong !== null) this.#sendPong(lane, remote, pong);
+        if (pong !== null) this.#sendPong(lane, socket, remote, pong);
       }),
     );
   }
 
-  #sendPong(lane: Lane, remote: End, pong: Pong): void {
+  #sendPong(lane: Lane, socket: Socket, remote: End, pong: Pong): void {
     const { dialer, to, meter } = this.#options;
     this.#writeBack(lane, pongFrame(pong).length, () => {
+      socket.silentPolls = 0;
       if (lane === 'bulk') this.#lastBulkPongMs = dialer.place.clock.now();
       if (meter.recordPong(lane, pong)) dialer.place.alive?.(to);
       else dialer.place.measured?.(to);
@@ -282,6 +318,6 @@ export class Connection {
     const { observer } = end.host.options;
     if (this.#isEstablished) observer?.onDisconnected?.(to, 'closed');
     else if (this.error !== null) observer?.onDisconnected?.(to, this.error.message, this.error);
-    reconnect(retryMs);
+    reconnect(retryMs, this.#isPadded);
   }
 }

@@ -48,6 +48,7 @@ export class Hosts {
   /** One `Wire` for each direction of each link, keyed by the sender's and receiver's addresses. */
   readonly #wires = new Map<string, Wire>();
   #isolated: ReadonlySet<string> | 'each' = new Set();
+  #isBlackHole: (from: string, to: string) => boolean = () => false;
 
   /** @param latencyMs the mean delay of a packet, in addition to the delay of its link */
   constructor(clock: Clock, random: Random, latencyMs: number, links: LinkOptions = {}) {
@@ -75,12 +76,16 @@ export class Hosts {
       const { clock } = dialer.place;
       const meter = new LinkMeter(clock);
       const dial = (): void => afterLookup(peer, connect);
-      const reconnect = (retryMs: number): void =>
-        void clock.after(retryMs * (1 - nextFraction(this.#random) / 2), dial);
+      let isPadded = false;
+      const reconnect = (retryMs: number, needsPadding: boolean): void => {
+        isPadded = needsPadding;
+        clock.after(retryMs * (1 - nextFraction(this.#random) / 2), dial);
+      };
       const connect = (): void => {
         const at = addresses.get(peer);
         if (at === undefined || meters.get(peer) !== meter) return;
-        outgoing.set(peer, this.#connect({ dialer, to: peer, address: at, meter, reconnect }));
+        const options = { dialer, to: peer, address: at, meter, isPadded, reconnect };
+        outgoing.set(peer, this.#connect(options));
       };
       meters.set(peer, meter);
       dial();
@@ -145,15 +150,16 @@ export class Hosts {
   #wire(from: string, to: string): Wire {
     const { linkOf, onPacketLost } = this.#links;
     const name = `${from} ${to}`;
-    const wire =
-      this.#wires.get(name) ??
-      new Wire({
-        clock: this.#clock,
-        random: this.#random,
-        link: linkOf?.(from, to) ?? perfectLink,
-        jitterMs: 2 * this.#latencyMs,
-        onLost: onPacketLost,
-      });
+    const known = this.#wires.get(name);
+    if (known !== undefined) return known;
+    const wire = new Wire({
+      clock: this.#clock,
+      random: this.#random,
+      link: linkOf?.(from, to) ?? perfectLink,
+      jitterMs: 2 * this.#latencyMs,
+      onLost: onPacketLost,
+    });
+    wire.setBlackHole(this.#isBlackHole(from, to));
     this.#wires.set(name, wire);
     return wire;
   }
@@ -199,6 +205,15 @@ export class Hosts {
   partitionAll(): void {
     this.#isolated = 'each';
     this.#silenceAll(({ acceptor }) => acceptor !== null);
+  }
+
+  /** Drops large packets from one address to another wherever `isHit` is true, replacing any previous black hole. */
+  dropLargePackets(isHit: (from: string, to: string) => boolean): void {
+    this.#isBlackHole = isHit;
+    for (const [name, wire] of this.#wires) {
+      const [from = '', to = ''] = name.split(' ');
+      wire.setBlackHole(isHit(from, to));
+    }
   }
 
   /** Redirects an address to another host. A null target removes the redirect. */

@@ -2,7 +2,8 @@
  * One direction of the link between two hosts, and the TCP streams on it.
  *
  * The streams take turns packet by packet, so they share the bandwidth fairly. A lost packet arrives late, and holds
- * up all later packets of its stream. There is no congestion window, and no packet is lost twice.
+ * up all later packets of its stream. There is no congestion window, and no packet is lost twice,
+ * except in an MTU black hole.
  */
 
 import { nextFraction, type Random } from '../../../raft/index.ts';
@@ -38,6 +39,9 @@ export const retransmissionMs = ({ roundTripMs }: Link): number => roundTripMs +
  */
 const fastRetransmitPackets = 3;
 
+/** The largest write that passes an MTU black hole. */
+const blackHoleBytes = 1400;
+
 export interface WireOptions {
   readonly clock: Clock;
   readonly random: Random;
@@ -53,6 +57,8 @@ export type OnArrival = (bytes: number, isLast: boolean) => void;
 /** One direction of a connection. */
 export interface Stream {
   write(bytes: number, arrive: OnArrival): void;
+  /** Whether an MTU black hole holds up the stream. */
+  isBlocked(): boolean;
   /** Drops the bytes that were not sent yet. */
   close(): void;
 }
@@ -69,6 +75,9 @@ export class Wire {
   readonly #options: WireOptions;
   /** The streams that have bytes to send, in round-robin order. */
   readonly #readyQueues = new Set<Queue>();
+  /** The streams whose next packet is too large for the black hole. */
+  readonly #blockedQueues = new Set<Queue>();
+  #isBlackHole = false;
   #isBusy = false;
 
   constructor(options: WireOptions) {
@@ -99,11 +108,22 @@ export class Wire {
         queue.writes.push({ remainingBytes: bytes, arrive });
         offer();
       },
+      isBlocked: () => this.#blockedQueues.has(queue),
       close: () => {
         queue.writes = [];
         this.#readyQueues.delete(queue);
+        this.#blockedQueues.delete(queue);
       },
     };
+  }
+
+  /** Begins or ends an MTU black hole, in which a stream stops at its first large write. */
+  setBlackHole(isBlackHole: boolean): void {
+    this.#isBlackHole = isBlackHole;
+    if (isBlackHole) return;
+    for (const queue of this.#blockedQueues) this.#readyQueues.add(queue);
+    this.#blockedQueues.clear();
+    if (!this.#isBusy) this.#sendNext();
   }
 
   #sendNext(): void {
@@ -112,6 +132,11 @@ export class Wire {
     const write = queue?.writes[0];
     this.#isBusy = false;
     if (queue === undefined || write === undefined) return;
+    if (this.#isBlackHole && write.remainingBytes > blackHoleBytes) {
+      this.#readyQueues.delete(queue);
+      this.#blockedQueues.add(queue);
+      return this.#sendNext();
+    }
     // With unlimited bandwidth, splitting a write into packets would only slow the simulation.
     const isLimited = Number.isFinite(link.bitsPerSecond);
     const bytes = isLimited ? Math.min(write.remainingBytes, packetBytes) : write.remainingBytes;

@@ -8,7 +8,12 @@ import type { Plan } from './plan.ts';
 export type Defect = 'undefinedField' | 'largeState';
 
 export type Action =
-  | { readonly kind: 'write'; readonly key: string; readonly value: number }
+  | {
+      readonly kind: 'write';
+      readonly key: string;
+      readonly value: number;
+      readonly padding?: string;
+    }
   | { readonly kind: 'setDefect'; readonly defect: Defect | null };
 
 export type Command = Action & { readonly id: number };

@@ -41,6 +41,33 @@ export async function partition(cluster: Cluster): Promise<void> {
   world.hosts.partition([]);
 }
 
+/** Twice, drops the large packets to and from one server, which usually is the leader. Small packets still pass. */
+export async function mtuBlackHole(cluster: Cluster): Promise<void> {
+  const { world, servers, clients } = cluster;
+  const action = { kind: 'write', key: 'large', value: 0, padding: 'x'.repeat(3000) } as const;
+  const writeLarge = ({ node }: Server): Promise<unknown> =>
+    node?.command(clients.command(action)) ?? Promise.reject();
+  for (let count = 0; count < 2; count++) {
+    const leader = servers.find(({ id, node }) => node?.leader === id);
+    const victim = leader !== undefined && world.rng.chance(0.7) ? leader : world.rng.pick(servers);
+    const others = servers.filter((server) => server !== victim);
+    world.log(`${victim.id} is behind an MTU black hole`);
+    world.hosts.dropLargePackets((...ends) => ends.includes(victim.id));
+    writeLarge(victim).catch(() => {});
+    const write = (): Promise<unknown> => writeLarge(world.rng.pick(others));
+    await world.retry('a large command is committed', write, 'blackHole');
+    // A small snapshot may pass the black hole, and let the server catch up.
+    const { committedCount } = cluster.audit;
+    const hasCaughtUp = (): boolean => (victim.process?.holder.state.count ?? 0) >= committedCount;
+    const what = `${victim.id} catches up or is not ready`;
+    await world.until('blackHole', what, () => hasCaughtUp() || !victim.isReady, 8000);
+    await world.sleepUpTo(20_000);
+    world.log('the MTU black hole ends');
+    world.hosts.dropLargePackets(() => false);
+    await cluster.start();
+  }
+}
+
 /**
  * Performs a rolling upgrade to a new version with a new initial state. Before it completes, some servers are
  * temporarily rolled back to the old version.

@@ -19,6 +19,7 @@ export const stepNames = [
   'snapshotLimit',
   'largeState',
   'wrongState',
+  'mtuBlackHole',
 ] as const;
 
 export type StepName = (typeof stepNames)[number];

@@ -17,6 +17,7 @@ export const rules = {
   recovery: 'a restore keeps the data and excludes the old nodes',
   linearizable: 'the history is linearizable',
   live: 'the cluster serves requests after the faults end',
+  blackHole: 'an MTU black hole at one node stops no other, and fails its readiness check',
   prompt: 'commands complete soon after the last fault',
 } as const;
 
@@ -77,9 +78,9 @@ export class World {
   }
 
   /** Repeats an operation until it succeeds. */
-  async retry(what: string, operation: () => Promise<unknown>): Promise<void> {
+  async retry(what: string, operation: () => Promise<unknown>, rule: Rule = 'live'): Promise<void> {
     let state: 'due' | 'pending' | 'done' = 'due';
-    await this.until('live', what, () => {
+    await this.until(rule, what, () => {
       if (state !== 'due') return state === 'done';
       state = 'pending';
       operation().then(

@@ -193,10 +193,10 @@ export class Replica<Command, Query, Result> {
   }
 
   #updateStall(): number | null {
-    const { id, clock } = this.#options;
+    const { id, clock, transport } = this.#options;
     const { leader } = this;
     if (leader === null || leader === id) return null;
-    return this.#stall.update(this.#core.view, this.#canServe(leader), clock.now());
+    return this.#stall.update(this.#core.view, transport.reaches?.(leader) ?? true, clock.now());
   }
 
   /** The number of pending requests, including those forwarded by other nodes. */

@@ -84,7 +84,7 @@ export async function startNodeOn<Command, Query, Result, Snapshot>(
       return supervisor.hasCaughtUp;
     },
     get isStalled() {
-      return supervisor.isStalled;
+      return supervisor.replica.replica?.isStalled ?? false;
     },
   });
   admin = createAdminServices(host, options, supervisor, clock, seed);

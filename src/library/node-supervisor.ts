@@ -145,17 +145,12 @@ export class NodeSupervisor<Query> {
     return this.incarnation?.maintenance.isRegistered ?? false;
   }
 
-  /** See `Replica.isStalled`. */
-  get isStalled(): boolean {
-    return this.replica.replica?.isStalled ?? false;
-  }
-
   /** See `RaftNode.ready`. */
   whenReady(): Promise<boolean> {
     const { readyz } = nodeHealth(
       () => this.replica.status(),
       () => this.hasCaughtUp,
-      () => this.isStalled,
+      () => this.replica.replica?.isStalled ?? false,
     );
     return new Promise((resolve) => {
       const end = (isReady: boolean): void => {

@@ -106,6 +106,26 @@ test('a high-latency link stays in use even if a link probe finds a relay route 
   assert.equal(await changes(1200), 0);
 });
 
+test('a direct link that delivers responses stays in use, even if a link probe confirms only a relay route', async () => {
+  const network = new RelayNetwork(3);
+  network.responseTimeoutMs = 1200;
+  const [n0, n1, n2] = [network.node(0), network.node(1), network.node(2)];
+  // The probe never learns more than this, because the other nodes' probe messages are lost.
+  for (const node of [n1, n2]) {
+    const transport = network.transports.get(node);
+    assert.ok(transport);
+    const receive = transport.receive.bind(transport);
+    transport.receive = (from, packet) => void (packet.kind === 'survey' || receive(from, packet));
+  }
+  const word = { number: 1, heard: { n2: [n0], n1: [n2] } };
+  network.transports.get(n0)?.receive(n2, { kind: 'survey', word });
+  await network.sendRequests(0, 1300);
+  network.down.add(n2);
+  network.resetCounts();
+  await network.sendRequests(0, 200);
+  assert.equal(network.responsesFrom(1), 20);
+});
+
 test('a broken link with a long timeout is still bypassed through a relay', async () => {
   const network = new RelayNetwork(3);
   network.responseTimeoutMs = 1200;

@@ -220,6 +220,8 @@ export class RelayingTransport<Message extends Addressed, Payload> {
     const message = decode(peer.id, payload);
     if (message === null) return;
     const isResponse = peer.detector.recordReceived(message.kind, clock.now());
+    // A response proves that the direct link works, even if the link probe ended before it could confirm that.
+    if (isResponse) cancelPathSwitch(peer);
     deliver(message);
     // A suspected peer that responds was merely busy. Mark it reachable now, instead of waiting up to half a second for
     // the next link probe.

@@ -60,7 +60,11 @@ export class DeferredDeletions {
 
   /** Whether the number of deferred deletions has reached its limit. */
   get isFull(): boolean {
-    return !this.isEmpty && this.#all.length >= this.#thresholds.deferredDeletions;
+    return this.#reachesLimit(this.#all);
+  }
+
+  #reachesLimit({ length }: readonly DeferredDeletion[]): boolean {
+    return length > 0 && length >= this.#thresholds.deferredDeletions;
   }
 
   get isLowOnSpace(): boolean {
@@ -143,12 +147,17 @@ export class DeferredDeletions {
    * Whether a range deletion may be deferred. The number of deferred deletions is limited, but the limit is waived if
    * the disk lacks the space to execute this deletion now. The member then rejects further deletions as long as the
    * disk is short of space.
+   *
+   * @param revision the revision of the deletion
    */
-  *mayAdd(newest: VersionsView, range: KeyRange, keys: number): Steps<boolean> {
+  *mayAdd(newest: VersionsView, range: KeyRange, keys: number, revision: number): Steps<boolean> {
     const { manyKeys, deferredDeletions, reservedDeletions } = this.#thresholds;
     const limit = deferredDeletions + (keys >= manyKeys ? reservedDeletions : 0);
     if (this.overlaps(range)) return false;
     if (this.#all.length < limit) return true;
+    // Space for the copies was reserved only if the limit had been reached before this write: see `Keyspace.copyBytes`.
+    const earlier = this.#all.filter(({ origin }) => origin.revision < revision);
+    if (this.isLowOnSpace && !this.#reachesLimit(earlier)) return true;
     const freeBytes = Math.max(0, this.disk.availableBytesFor('deletions'));
     if ((yield* copyBytesIn(newest, range, freeBytes)) <= freeBytes) return false;
     this.#thresholds.onMode?.('a deletion has no space for its copies');

@@ -432,7 +432,7 @@ export class Keyspace {
     const first = yield* awaited(newest.live.read(range, 1));
     if (first.length === 0) return 0;
     const count = yield* awaited(newest.live.count(range));
-    if (!(yield* this.deferred.mayAdd(newest, range, count))) {
+    if (!(yield* this.deferred.mayAdd(newest, range, count, this.#revision + 1))) {
       this.thresholds.onMode?.('a deletion finds no place');
       return yield* this.#deleteNow(range, newest);
     }

@@ -21,7 +21,7 @@ import {
 } from '../../../src/store/mvcc/versions.ts';
 import { defaultThresholds } from '../../../src/store/tuning/thresholds.ts';
 import { keyspaceInMemory } from './in-memory.ts';
-import { countIn, putOf, rangeIn, rangeOf } from './requests.ts';
+import { countIn, operationOf, putOf, rangeIn, rangeOf, txnOf } from './requests.ts';
 
 const keys = ['\0', 'a', 'a\0', 'a\0\0', 'a\0\xff', 'aa', 'b', 'b\xff', 'c', 'd', '\xff'];
 
@@ -205,6 +205,28 @@ test('a deferred range deletion spares keys that are written later, and throttle
   runSync(keyspace.put(putOf('b')));
   assert.deepEqual([deferred.isOverrun, deferred.remaining.length], [false, 2]);
 });
+
+for (const deferredDeletions of [0, 1])
+  test(`on a nearly full disk, a write that reaches a limit of ${deferredDeletions} deferred deletions copies no more than was reserved`, () => {
+    const availableBytesFor = (work: string): number => (work === 'merges' ? -1 : 1e6);
+    const thresholds = { ...defaultThresholds, deferredDeletions };
+    const keyspace = keyspaceInMemory(thresholds, { availableBytesFor, fileBytes: 0 });
+    keyspace.usesNewFormat = true;
+    for (const key of ['a1', 'b1', 'c1']) runSync(keyspace.put(putOf(key)));
+    const deleteFrom = (...prefixes: string[]): void => {
+      const success = prefixes.map((key) =>
+        operationOf({ requestDeleteRange: { key, rangeEnd: `${key}9`, prevKv: false } }),
+      );
+      runSync(keyspace.transact(txnOf({ success })));
+    };
+    assert.equal(keyspace.copyBytes, 0);
+    deleteFrom('a', 'b');
+    assert.equal(countIn(keyspace, 'old'), 0);
+    // The limit applies to the next write, for which space is reserved.
+    assert.equal(keyspace.copyBytes, Number.MAX_SAFE_INTEGER);
+    deleteFrom('c');
+    assert.deepEqual([keyspace.deferred.remaining.length, countIn(keyspace, 'old')], [2, 2]);
+  });
 
 test('many puts into a range whose deletion is deferred make the deletion start early', () => {
   const keyspace = keyspaceInMemory();

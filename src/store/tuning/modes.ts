@@ -23,6 +23,7 @@ export const modes = [
   'tables are thinned',
   'the collector waits for space',
   'a write waits for space',
+  'a write times out waiting for space',
   'a write finds no space',
   'a message finds no space',
   'the member waits for space',

@@ -37,6 +37,8 @@ export interface CompletedCall<Response> {
    * timeout or the member was faulty.
    */
   readonly hasWaited: boolean;
+  /** Whether a write timed out waiting for disk space during the RPC. Load shedding returns the same error. */
+  readonly hadSpaceTimeout?: boolean;
 }
 
 /** Returns the model states during the RPC whose revision matches the response header. Empty if the RPC failed. */
@@ -119,6 +121,8 @@ export class Client {
     ];
     const open = { text: `${this.name}: ${operation.text}` };
     const messages: Buffer[] = [];
+    const { counts } = this.connection.process;
+    const { spaceTimeouts } = counts;
     world.log(open.text);
     openCalls.add(open);
     return new Promise((resolve) => {
@@ -141,7 +145,9 @@ export class Client {
         const [since, local] = [this.statesFrom(first), this.statesFrom(firstLocal)];
         try {
           if (reply.answer) this.checkHeader(operation, reply.answer, local);
-          check({ reply, since, local, logged: modelHistory.entries.slice(first + 1), hasWaited });
+          const logged = modelHistory.entries.slice(first + 1);
+          const hadSpaceTimeout = counts.spaceTimeouts > spaceTimeouts;
+          check({ reply, since, local, logged, hasWaited, hadSpaceTimeout });
         } catch (thrown) {
           world.recordException(thrown);
         }
@@ -251,7 +257,8 @@ export class Client {
       reply: { error },
       local,
       hasWaited,
-    }: Pick<CompletedCall<unknown>, 'reply' | 'local' | 'hasWaited'>,
+      hadSpaceTimeout,
+    }: Pick<CompletedCall<unknown>, 'reply' | 'local' | 'hasWaited' | 'hadSpaceTimeout'>,
   ): boolean {
     const { world, plan, space } = this.context;
     if (error === undefined) return false;
@@ -259,7 +266,8 @@ export class Client {
     // Allow 30 bytes for the simulator's request tag and etcd's overhead, which count towards the size limit.
     if (isError(error, 'requestTooLarge'))
       return operation.request.length + 30 > plan.maxRequestBytes;
-    if (isError(error, 'tooManyRequests') && hasWaited && plan.capacities && needsSpace(operation))
+    const hasWaitedForSpace = isError(error, 'tooManyRequests') && hasWaited && hadSpaceTimeout;
+    if (hasWaitedForSpace && plan.capacities && needsSpace(operation))
       space.checkLongWait(this.connection.process.name, operation, local);
     if (error.code === codes.resourceExhausted) {
       world.reach('a request is refused for memory');

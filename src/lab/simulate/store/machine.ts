@@ -62,7 +62,10 @@ export interface MemberProcess {
   /** Whether the member has had a disk error or is shutting down, in which case failed requests are expected. */
   readonly isFaulty: () => boolean;
   /** Counts events, such as snapshot installations, after which some checks must be relaxed. */
-  readonly counts: Record<'snapshots' | 'largeRevisions' | 'measurements' | 'hastyCopies', number>;
+  readonly counts: Record<
+    'snapshots' | 'largeRevisions' | 'measurements' | 'hastyCopies' | 'spaceTimeouts',
+    number
+  >;
 }
 
 export const peerUrlOf = (name: string): string => `http://${name}:2380`;
@@ -155,6 +158,7 @@ export class Machine {
         onMode: (mode) => {
           if (mode === 'a revision is too large for a watch') process.counts.largeRevisions++;
           if (mode === 'the size is measured') process.counts.measurements++;
+          if (mode === 'a write times out waiting for space') process.counts.spaceTimeouts++;
           if (mode === 'a message finds no space') this.lastDropMs = world.clock.now();
           if (mode === 'the member waits for space') this.onNoSpace();
           if (/^rewritten keys|finds no place/.test(mode)) process.counts.hastyCopies++;
@@ -174,7 +178,13 @@ export class Machine {
         process.isStopping ||
         this.volume.hasFailedWrite ||
         this.volume.hasFailedRead,
-      counts: { snapshots: 0, largeRevisions: 0, measurements: 0, hastyCopies: 0 },
+      counts: {
+        snapshots: 0,
+        largeRevisions: 0,
+        measurements: 0,
+        hastyCopies: 0,
+        spaceTimeouts: 0,
+      },
     };
     this.process = process;
     this.#run(process).then(

@@ -87,7 +87,10 @@ export class Admission {
       return verdict !== verdicts.wait;
     });
     // The wait timed out, but space may still be freed, so return an error that clients retry.
-    if (verdict === verdicts.wait && !(hasPut && quota.isFull)) throw apiError('tooManyRequests');
+    if (verdict === verdicts.wait && !(hasPut && quota.isFull)) {
+      member.thresholds.onMode?.('a write times out waiting for space');
+      throw apiError('tooManyRequests');
+    }
     if (hasPut) quota.alarm = verdict === verdicts.pass ? null : 'raised';
     if (verdict === verdicts.pass) return;
     member.thresholds.onMode?.('a write finds no space');

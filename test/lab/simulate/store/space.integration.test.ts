@@ -2,8 +2,11 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { World } from '../../../../src/lab/simulate/store/world.ts';
 import { LifeCycle } from '../../../../src/startup/life-cycle.ts';
 import { Keyspace } from '../../../../src/store/mvcc/keyspace.ts';
+import { WriteBatches } from '../../../../src/store/server/batching/write-batches.ts';
+import { commandKinds } from '../../../../src/store/server/machine/commands.ts';
 import { SpaceReports, verdicts } from '../../../../src/store/server/space/reports.ts';
 import { Volume } from '../../../../src/store/server/space/volume.ts';
 import {
@@ -52,6 +55,30 @@ test('the store simulator detects NOSPACE on a disk with enough free space', asy
     await firstViolation(singleMemberPlan, 5),
     /^NOSPACE is returned only when space is short/,
   );
+});
+
+test('the store simulator detects a write that times out waiting for space on a disk with enough free space', async (t) => {
+  t.mock.method(SpaceReports.prototype, 'ask', () => verdicts.wait);
+  assert.match(
+    await firstViolation(singleMemberPlan, 1),
+    /^NOSPACE is returned only when space is short/,
+  );
+});
+
+test('the store simulator does not blame disk space for a write that is shed after a long wait', async (t) => {
+  const log = t.mock.method(World.prototype, 'log');
+  const { add } = WriteBatches.prototype;
+  let hasShed = false;
+  const shedFirstTxn: typeof add = function (this: WriteBatches, command, timeouts, call, done) {
+    if (hasShed || command[0] !== commandKinds.txn)
+      return add.call(this, command, timeouts, call, done);
+    hasShed = true;
+    const { clock } = log.mock.calls[0]?.this as World;
+    clock.after(5000, () => done({ kind: 'refused', reason: 'overloaded' }));
+  };
+  t.mock.method(WriteBatches.prototype, 'add', shedFirstTxn);
+  assert.equal(await firstViolation({ ...singleMemberPlan, steps: ['fill'] }, 1), 'nothing');
+  assert.ok(hasShed);
 });
 
 test('the store simulator detects puts being rejected when only one member has a full disk', async (t) => {

@@ -9,6 +9,7 @@ import type { ReplicaMessage, SessionCommand } from '../../../replica/index.ts';
 import { commandKinds } from '../machine/commands.ts';
 import type { Member } from '../member/member.ts';
 import type { MemberState } from '../state/member-state.ts';
+import { decide } from './pressure.ts';
 import { requestCopies } from './size-estimate.ts';
 import type { Volumes } from './volume.ts';
 
@@ -88,7 +89,29 @@ export class Intake {
     const { state } = this.#options;
     if (index !== this.#snapshot.index) state.forgetReceiving();
     if (offset === 0) this.#snapshot = { index, bytes: dataBytesIn(data) ?? 0 };
-    return state.missingBytes + manifestCopies * this.#snapshot.bytes;
+    return state.missingBytes + manifestCopies * this.#snapshot.bytes + this.#learnerHeadroomBytes;
+  }
+
+  /**
+   * The extra space that a learner needs to accept deletions once it has installed the arriving tables. Without that
+   * space it must not catch up: it would be promoted, and a quorum that needs it could never free space again.
+   */
+  get #learnerHeadroomBytes(): number {
+    const { member, state, volumes } = this.#options;
+    const sizes = state.arrivingTables.map(({ bytes }) => bytes);
+    const voters: readonly string[] = member.replica.status().membership.voters;
+    if (sizes.length === 0 || voters.includes(member.node)) return 0;
+    const { measurements, decision } = volumes.data;
+    const dataBytes = sizes.reduce((sum, bytes) => sum + bytes);
+    const installed = {
+      ...measurements,
+      // The tables that have arrived count neither as this member's files nor as free space yet.
+      ownBytes: measurements.ownBytes + dataBytes - state.missingBytes,
+      dataBytes,
+      largestTableBytes: sizes.reduce((a, b) => Math.max(a, b)),
+    };
+    const { floors } = decide(installed, member.thresholds);
+    return Math.max(0, floors.deletions - decision.floors.tables - state.diskBytes);
   }
 
   #fits(kind: Shortfall['kind'], bytes: number): boolean {

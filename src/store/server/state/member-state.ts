@@ -169,6 +169,11 @@ export class MemberState implements KeyStorage, MachineFiles {
     return Math.min(databaseBytes, leases.keyCount * valueBytes) + keyCopies * leases.keysBytes;
   }
 
+  /** All tables of the snapshot that is arriving from the leader. */
+  get arrivingTables(): Receiving['files'] {
+    return this.#receiving?.files ?? [];
+  }
+
   /** The size of the leader's tables that have not arrived yet. */
   get missingBytes(): number {
     const missing = this.#receiving?.missing ?? [];

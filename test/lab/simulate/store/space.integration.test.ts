@@ -111,3 +111,13 @@ test('simulated members recover from failing and full disks', async () => {
   };
   assert.equal(await firstViolation(overrides, 25), 'nothing');
 });
+
+test('a cluster keeps working after it adds a member whose disk barely holds the data', async () => {
+  const overrides: PlanOverrides = {
+    ...singleMemberPlan,
+    capacities: [2_250_000, 2_050_000],
+    flags: [...(fullDiskPlan.flags ?? []), '--snapshot-count=3'],
+    steps: ['addMember', 'flood'],
+  };
+  assert.equal(await firstViolation(overrides, 4), 'nothing');
+});

@@ -243,6 +243,14 @@ export class AccessControl {
     return this.#may(user, keys, permissionTypes.write);
   }
 
+  /** Whether a user has the given type of permission on each of these keys. */
+  mayAccessAll(user: string, keys: Iterable<string>, type: 'read' | 'write'): boolean {
+    if (!this.#isEnabled || this.isRoot(user)) return true;
+    const granted = this.#granted(user, permissionTypes[type]);
+    for (const key of keys) if (!covers(granted, rangeOf({ key, rangeEnd: '' }))) return false;
+    return true;
+  }
+
   /** All keys that a user may read, as sorted ranges that do not overlap. */
   readable(user: string): readonly KeyRange[] {
     if (!this.#isEnabled || this.isRoot(user)) return [everything];
@@ -268,16 +276,20 @@ export class AccessControl {
   /** Whether the user's permissions together cover all of a range. */
   #may(user: string, keys: Keys, type: number): boolean {
     if (!this.#isEnabled || this.isRoot(user)) return true;
-    const { from, to } = rangeOf(keys);
-    let covered = from;
-    for (const range of this.#granted(user, type)) {
-      if (range.from > covered) return false;
-      if (range.to === null) return true;
-      if (range.to > covered) covered = range.to;
-      if (to !== null && covered >= to) return true;
-    }
-    return false;
+    return covers(this.#granted(user, type), rangeOf(keys));
   }
+}
+
+/** Whether a range lies within the union of `granted`, which must be sorted by start key. */
+function covers(granted: readonly KeyRange[], { from, to }: KeyRange): boolean {
+  let covered = from;
+  for (const range of granted) {
+    if (range.from > covered) return false;
+    if (range.to === null) return true;
+    if (range.to > covered) covered = range.to;
+    if (to !== null && covered >= to) return true;
+  }
+  return false;
 }
 
 const withoutRange = (permissions: readonly Permission[], keys: Keys): readonly Permission[] =>

@@ -70,13 +70,16 @@ export class Authorizer {
 
   /** Checks the permission to renew a lease, revoke it, or attach a key to it. */
   writeLease(id: bigint): void {
-    for (const key of this.#leases.get(id)?.keys ?? []) {
-      ensureAllowed(this.#access.mayWrite(this.#user, singleKey(key)));
-    }
+    this.#accessLease(id, 'write');
   }
 
   /** Checks the permission to list the keys of a lease. */
   readLease(id: bigint): void {
-    for (const key of this.#leases.get(id)?.keys ?? []) this.read(singleKey(key));
+    this.#accessLease(id, 'read');
+  }
+
+  #accessLease(id: bigint, type: 'read' | 'write'): void {
+    const keys = this.#leases.get(id)?.keys ?? [];
+    ensureAllowed(this.#access.mayAccessAll(this.#user, keys, type));
   }
 }

@@ -161,3 +161,17 @@ test('revoking a lease or attaching a key to it requires write permission on all
   assert.throws(() => authorizer.writeLease(1n), refusal('permissionDenied'));
   assert.throws(() => authorizer.readLease(1n), refusal('permissionDenied'));
 });
+
+test("checking the keys of a lease looks up the user's roles once, not once per key", (t) => {
+  const access = withUser();
+  const permission = { key: 'a', rangeEnd: 'b', permType: permissionTypes.write };
+  access.grantPermission('worker', permission);
+  const leases = new Leases();
+  leases.grant(1n, 60);
+  for (let at = 0; at < 100; at++) leases.move(`a${at}`, 0n, 1n);
+  const authorizer = new Authorizer(access, leases, { user: 'ann', since: null });
+  const isRoot = t.mock.method(access, 'isRoot');
+  authorizer.writeLease(1n);
+  assert.equal(isRoot.mock.callCount(), 1);
+  assert.throws(() => authorizer.readLease(1n), refusal('permissionDenied'));
+});

@@ -341,7 +341,8 @@ export class Keyspace {
     for (const { keys } of leases) {
       let deletedKeys = 0;
       for (const key of yield* sortSteps([...keys], stepPairs)) {
-        yield* this.#deleteNow(oneKey(key), newest);
+        const before = yield* valueAt(newest.live, key);
+        if (before !== undefined) this.#deleteOne(before, undefined);
         if (++deletedKeys % stepKeys === 0) yield;
       }
       this.#endRevision();

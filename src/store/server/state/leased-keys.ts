@@ -17,8 +17,14 @@ export function decodeLeasedKeys(entries: Entries<true>): LeasedKey[] {
   ]);
 }
 
+/** The last prefix that was encoded. A revocation needs the same one for every key of its lease. */
+let last = { lease: 0n, prefix: '\0'.repeat(8) };
+
 function prefixOf(lease: bigint): string {
-  const bytes = Buffer.alloc(8);
-  bytes.writeBigInt64BE(lease);
-  return bytes.toString('latin1');
+  if (lease !== last.lease) {
+    const bytes = Buffer.alloc(8);
+    bytes.writeBigInt64BE(lease);
+    last = { lease, prefix: bytes.toString('latin1') };
+  }
+  return last.prefix;
 }

@@ -73,8 +73,9 @@ test('the store simulator does not blame disk space for a write that is shed aft
     if (hasShed || command[0] !== commandKinds.txn)
       return add.call(this, command, timeouts, call, done);
     hasShed = true;
-    const { clock } = log.mock.calls[0]?.this as World;
-    clock.after(5000, () => done({ kind: 'refused', reason: 'overloaded' }));
+    const world = log.mock.calls[0]?.this as World;
+    // A member counts as faulty for some seconds after it starts, which would excuse any error.
+    world.clock.after(8000, () => done({ kind: 'refused', reason: 'overloaded' }));
   };
   t.mock.method(WriteBatches.prototype, 'add', shedFirstTxn);
   assert.equal(await firstViolation({ ...singleMemberPlan, steps: ['fill'] }, 1), 'nothing');

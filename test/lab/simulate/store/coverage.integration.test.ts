@@ -88,6 +88,14 @@ const rareCoveragePoints: readonly (readonly [readonly CoveragePoint[], PlanOver
     { ...fullDiskPlan, initialMembers: 1, flags: ['--auto-compaction-mode=space'] },
   ],
   [
+    ['a write times out waiting for space'],
+    {
+      ...fullDiskPlan,
+      initialMembers: 1,
+      thresholds: { ...fullDiskPlan.thresholds, spaceWaitMs: 10 },
+    },
+  ],
+  [
     ['a deletion has no space for its copies'],
     {
       ...fullDiskPlan,

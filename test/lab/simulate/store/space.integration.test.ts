@@ -4,9 +4,9 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { World } from '../../../../src/lab/simulate/store/world.ts';
 import { LifeCycle } from '../../../../src/startup/life-cycle.ts';
+import { apiError } from '../../../../src/store/api/errors.ts';
 import { Keyspace } from '../../../../src/store/mvcc/keyspace.ts';
-import { WriteBatches } from '../../../../src/store/server/batching/write-batches.ts';
-import { commandKinds } from '../../../../src/store/server/machine/commands.ts';
+import { Admission } from '../../../../src/store/server/kv/admission.ts';
 import { SpaceReports, verdicts } from '../../../../src/store/server/space/reports.ts';
 import { Volume } from '../../../../src/store/server/space/volume.ts';
 import {
@@ -67,18 +67,19 @@ test('the store simulator detects a write that times out waiting for space on a 
 
 test('the store simulator does not blame disk space for a write that is shed after a long wait', async (t) => {
   const log = t.mock.method(World.prototype, 'log');
-  const { add } = WriteBatches.prototype;
+  const { admit } = Admission.prototype;
   let hasShed = false;
-  const shedFirstTxn: typeof add = function (this: WriteBatches, command, timeouts, call, done) {
-    if (hasShed || command[0] !== commandKinds.txn)
-      return add.call(this, command, timeouts, call, done);
+  const shedFirstTxn: typeof admit = function (this: Admission, request, call, write, next) {
+    if (hasShed || !write.operation?.requestTxn)
+      return admit.call(this, request, call, write, next);
     hasShed = true;
     const world = log.mock.calls[0]?.this as World;
-    // A member counts as faulty for some seconds after it starts, which would excuse any error.
-    world.clock.after(8000, () => done({ kind: 'refused', reason: 'overloaded' }));
+    world.clock.after(3000, () => call.fail(apiError('tooManyRequests')));
   };
-  t.mock.method(WriteBatches.prototype, 'add', shedFirstTxn);
-  assert.equal(await firstViolation({ ...singleMemberPlan, steps: ['fill'] }, 1), 'nothing');
+  t.mock.method(Admission.prototype, 'admit', shedFirstTxn);
+  // Delay the write, because a member counts as faulty for a few seconds after starting, which would excuse the error.
+  const overrides: PlanOverrides = { ...singleMemberPlan, steps: ['put', 'fill'], gapMs: 6000 };
+  assert.equal(await firstViolation(overrides, 1), 'nothing');
   assert.ok(hasShed);
 });
 

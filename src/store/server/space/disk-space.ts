@@ -310,6 +310,7 @@ export class DiskSpace implements VolumeOwner {
       databaseBytes,
       isFreeing,
       tableBytes: isBehind ? Math.floor(intake.availableBytesFor('tables')) : undefined,
+      appliedIndex: member.replica.status().appliedIndex,
     };
   }
 }

@@ -12,7 +12,8 @@ import { successorBytes } from './pressure.ts';
 import type { SizeEstimate } from './size-estimate.ts';
 
 /**
- * A member's free space report, sent as JSON. Version 0.4.0 knows all fields except `tableBytes`. Sizes are in bytes.
+ * A member's free space report, sent as JSON. Version 0.4.0 knows all fields except `tableBytes` and `appliedIndex`.
+ * Sizes are in bytes.
  */
 export interface SpaceReport {
   /** The space available for puts; `deletionBytes` is the same for deletions. Negative if there is a shortfall. */
@@ -28,6 +29,8 @@ export interface SpaceReport {
   readonly isFreeing: boolean;
   /** The space available for the leader's tables. Sent only by a member that lags for lack of space. */
   readonly tableBytes?: number | undefined;
+  /** The report does not include the keys that later entries copy to the history. Absent up to version 0.6.0. */
+  readonly appliedIndex?: number;
 }
 
 /**
@@ -37,6 +40,17 @@ export interface SpaceReport {
 type ReceivedReport = SpaceReport & { readonly countedBytes: number; readonly atMs: number };
 
 type Call = { readonly isOver: boolean };
+
+/** The space for an admitted write that some reports do not include yet. */
+interface Reservation {
+  readonly bytes: number;
+  readonly atMs: number;
+  readonly call: Call;
+  /** Whether the write is a range deletion, whose size a member knows only when it has applied the write. */
+  readonly isRange: boolean;
+  /** A log index at or after the write; infinite until the call is over. */
+  index: number;
+}
 
 /** The admission decisions for a write, ordered from worst to best. */
 export const verdicts = { refuse: 0, wait: 1, pass: 2 } as const;
@@ -62,7 +76,7 @@ export class SpaceReports {
   readonly known: Map<string, ReceivedReport> = new Map();
   readonly #options: ReportsOptions;
   #status: RaftStatus;
-  #reservations: { readonly bytes: number; readonly atMs: number; readonly call: Call }[] = [];
+  #reservations: Reservation[] = [];
   #admittedBytes = 0;
 
   constructor(options: ReportsOptions) {
@@ -77,12 +91,14 @@ export class SpaceReports {
     this.#status = member.replica.status();
     // Also expire reservations by age, because a Lock call stays open long after its write.
     this.#reservations = this.#reservations.filter(
-      (it) => !it.call.isOver && atMs - it.atMs < reportTtlMs,
+      (it) => (it.isRange || !it.call.isOver) && atMs - it.atMs < reportTtlMs,
     );
-    const countedBytes = this.#reservations.reduce(
-      (sum, { bytes }) => sum - bytes,
-      this.#admittedBytes,
-    );
+    const lastIndex = Math.max(this.#status.lastIndex, this.#status.leaderCommit);
+    let countedBytes = this.#admittedBytes;
+    for (const it of this.#reservations) {
+      if (it.call.isOver) it.index = Math.min(it.index, lastIndex);
+      if (it.index > (report?.appliedIndex ?? lastIndex)) countedBytes -= it.bytes;
+    }
     if (report === null) this.known.delete(node);
     else this.known.set(node, { ...report, countedBytes, atMs });
     for (const [other, it] of this.known)
@@ -156,7 +172,8 @@ export class SpaceReports {
       Math.max(leaderVerdict ?? verdicts.pass, this.successors.length > 0 ? verdicts.wait : 0),
     );
     if (verdict !== verdicts.pass) return verdict;
-    this.#reservations.push({ bytes, call, atMs: this.#options.clock.now() });
+    const [atMs, isRange] = [this.#options.clock.now(), estimate.rangeBytes > 0];
+    this.#reservations.push({ bytes, call, atMs, isRange, index: Number.POSITIVE_INFINITY });
     this.#admittedBytes += bytes;
     return verdict;
   }

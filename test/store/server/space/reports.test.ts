@@ -22,7 +22,7 @@ function reportsOf(
   connectedMs: Record<string, number | null> = {},
 ) {
   const membership = { voters: ['a', 'b', 'c'], outgoing: [], learners: ['d'] };
-  const replica = { leader: 'a', status: () => ({ membership }) };
+  const replica = { leader: 'a', status: () => ({ membership, lastIndex: 9, leaderCommit: 9 }) };
   const reports = new SpaceReports({
     member: { node: 'a', replica, thresholds: { reserveBytes: 200 } },
     guard: { connectedMs: (node: string) => (node in connectedMs ? connectedMs[node] : 9000) },
@@ -55,6 +55,17 @@ test('disk space reserved for a write is released by the first free space report
   assert.equal(put(), verdicts.wait);
   reports.note('a', reportOf(100));
   assert.equal(put(), verdicts.pass);
+});
+
+test('disk space reserved for a range deletion is released only when the reporting member has applied it', () => {
+  const { reports } = reportsOf({ a: -20 });
+  const remove = (call = { isOver: false }): number =>
+    reports.ask({ bytes: 0, rangeBytes: 20 }, false, call);
+  assert.equal(remove({ isOver: true }), verdicts.pass);
+  reports.note('a', { ...reportOf(-20), appliedIndex: 8 });
+  assert.equal(remove(), verdicts.wait);
+  reports.note('a', { ...reportOf(-20), appliedIndex: 9 });
+  assert.equal(remove(), verdicts.pass);
 });
 
 test('a leader transfers leadership only to voters with much more disk space, and writes wait for the transfer', () => {

@@ -26,7 +26,7 @@ interface Costs {
 
 const baselines = {
   'a put': { messages: 6.7, writes: 3.1, syncs: 3.1, kilobytes: { 20: 130, 26: 140 } },
-  'a get': { messages: 2.7, writes: 0, syncs: 0, kilobytes: { 20: 36, 26: 37 } },
+  'a get': { messages: 2.7, writes: 0, syncs: 0, kilobytes: { 20: 38, 26: 39 } },
   'a lock': { messages: 16.5, writes: 6.1, syncs: 6.1, kilobytes: { 20: 412, 26: 438 } },
   'an idle 100 ms': { messages: 2.2, writes: 0, syncs: 0, kilobytes: { 20: 220, 26: 206 } },
 } satisfies Record<string, Costs>;

@@ -50,9 +50,11 @@ export const exemptions = {
   staysBehind:
     "an operator adds space, because the leader's SSTables do not fit next to a member's own",
   longKeys:
-    'a disk counts as full, because keys longer than 1/1000 of its size have enlarged the manifest',
+    'a disk counts as full, because keys beyond the limits in the manual have enlarged the manifest',
   quarantinedFiles:
     'an operator deletes the quarantined files of a repair, because they keep a disk nearly full',
+  nearlyFullDisk:
+    'an operator enlarges a disk that was nearly full before a transient fault, to clear the warning',
   tinyDiskFull:
     'a member fills a disk that is below the minimum supported size, and waits for free space',
   tinyDiskGrows:

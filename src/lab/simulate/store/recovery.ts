@@ -33,6 +33,9 @@ const rules = {
 /** How long a member keeps reporting a health problem after the last event that caused it. */
 const lingeringMs = (key: string): number => (key === 'elections' ? 150_000 : 60_000);
 
+/** A member may warn that its disk is nearly full while less than this share of it is free. */
+const nearlyFullShare = 1 / 5;
+
 export class RecoveryTest {
   readonly #context: RunContext;
   readonly #cluster: Cluster;
@@ -52,13 +55,16 @@ export class RecoveryTest {
     // Wait until earlier faults no longer count as active, so that they cannot justify an election during this test.
     if (await world.until(() => false, this.#gracePeriodMs)) return;
     world.log(`a transient fault begins: ${show(fault)}`);
+    const nearlyFull = this.#cluster.machines.filter(
+      ({ volume }) => volume.freeBytes < nearlyFullShare * volume.capacityBytes,
+    );
     if (fault.kind === 'a rolling replacement') await this.#replaceAll(fault);
     else {
       const victims = this.#victims(fault.target);
       await this.#injectFault(fault, victims);
       if (fault.repeats && world.violation === null) await this.#injectFault(fault, victims);
     }
-    await this.#awaitProblemsCleared();
+    await this.#awaitProblemsCleared(nearlyFull);
   }
 
   async #injectFault(fault: Fault, victims: readonly Machine[]): Promise<void> {
@@ -258,7 +264,8 @@ export class RecoveryTest {
     });
   }
 
-  async #awaitProblemsCleared(): Promise<void> {
+  /** @param nearlyFull the members whose disks were nearly full before the fault */
+  async #awaitProblemsCleared(nearlyFull: readonly Machine[]): Promise<void> {
     const { world } = this.#context;
     const sinceMs = world.clock.now() + 2 * this.#gracePeriodMs;
     while (!(await world.until(() => false, 1000))) {
@@ -266,21 +273,30 @@ export class RecoveryTest {
         conditions.map(({ key, what, cause }) => ({ key, text: `${name}: ${what}: ${cause}` })),
       );
       if (open.length === 0) return;
-      for (const machine of this.#cluster.machines) this.#deleteQuarantinedFiles(machine);
+      for (const machine of this.#cluster.machines)
+        this.#freeSpace(machine, nearlyFull.includes(machine));
       const late = open.find(({ key }) => world.clock.now() - sinceMs > lingeringMs(key));
       if (late) world.fail(rules.recovery, late.text);
     }
   }
 
-  /** If a member warns that its disk is nearly full, deletes its quarantined files, as the manual advises. */
-  #deleteQuarantinedFiles({ name, volume, conditions }: Machine): void {
+  /**
+   * If a member warns that its disk is nearly full, follows the manual's advice. The disk is enlarged only if the fault
+   * is not what filled it.
+   */
+  #freeSpace({ name, volume, conditions }: Machine, wasNearlyFull: boolean): void {
     const { world } = this.#context;
     const folder = join(volume.dataDir, damagedFolder);
     if (!conditions.some(({ key }) => key === 'space:low')) return;
-    if (volume.namesIn(folder).length === 0) return;
-    world.log(`an operator deletes the quarantined files of ${name}`);
-    world.recordExemption('quarantinedFiles');
-    volume.remove(folder);
+    if (volume.namesIn(folder).length > 0) {
+      world.log(`an operator deletes the quarantined files of ${name}`);
+      world.recordExemption('quarantinedFiles');
+      volume.remove(folder);
+    } else if (wasNearlyFull && volume.freeBytes < nearlyFullShare * volume.capacityBytes) {
+      world.log(`an operator enlarges the disk of ${name}`);
+      world.recordExemption('nearlyFullDisk');
+      volume.capacityBytes *= 2;
+    }
   }
 
   /**

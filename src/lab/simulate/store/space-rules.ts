@@ -1,6 +1,6 @@
 /** Checks how members handle low disk space, based on the actual file sizes and not on the members' own estimates. */
 
-import { decodeManifest, manifestName } from '../../../lsm/manifest.ts';
+import { decodeManifest, manifestName, minKeysPerTable } from '../../../lsm/manifest.ts';
 import { filterByRange } from '../../check/store/model.ts';
 import type { Pair } from '../../check/store/timeline.ts';
 import type { Cluster } from './cluster.ts';
@@ -47,15 +47,19 @@ export function availableBytes({ volume, process, thresholds }: Machine): number
 }
 
 /**
- * Returns 0 unless some SSTable's first or last key is longer than 1/1000 of the disk's capacity (the limit in
- * docs/store/disk-space.md). In that case, returns the manifest's size divided by the number of SSTables.
+ * Returns 0 unless some SSTable's first or last key is longer than the limits in docs/store/disk-space.md allow. In
+ * that case, returns the manifest's size divided by the number of SSTables.
  */
-function longBoundsBytes({ volume }: Machine): number {
+function longBoundsBytes({ volume, thresholds }: Machine): number {
+  const maxKeyBytes = Math.min(
+    volume.capacityBytes / 1000,
+    thresholds.memtableBytes / minKeysPerTable,
+  );
   try {
     const file = volume.tables.file(manifestName);
     const tables = decodeManifest(file.read(0, file.length)).levels.flat();
     const lengths = tables.flatMap(({ smallest, largest }) => [smallest.length, largest.length]);
-    return Math.max(...lengths) > volume.capacityBytes / 1000 ? file.length / tables.length : 0;
+    return Math.max(...lengths) > maxKeyBytes ? file.length / tables.length : 0;
   } catch {
     // The manifest may be missing or damaged.
     return 0;

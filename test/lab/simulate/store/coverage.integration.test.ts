@@ -98,9 +98,12 @@ const rareCoveragePoints: readonly (readonly [readonly CoveragePoint[], PlanOver
   [
     ['a deletion has no space for its copies'],
     {
-      ...fullDiskPlan,
-      initialMembers: 1,
-      thresholds: { ...fullDiskPlan.thresholds, deferredDeletions: 0 },
+      // The majority has space for the deletions, so the member with the small disk must apply them too.
+      capacities: [200_000, 3_000_000, 3_000_000],
+      gapMs: 50,
+      keyCount: 1000,
+      thresholds: { memtableBytes: 4000, deferredDeletions: 0, reservedDeletions: 0 },
+      steps: [...repeat(30, 'fill'), ...repeat(8, 'delete')],
     },
   ],
   [

@@ -52,6 +52,8 @@ const falsePositives = [
   'src/lab/check/checker/transactions/cycle-classes.ts: begins,',
   'src/lab/simulate/exploration/world.ts: changes, learners,',
   'src/lab/simulate/scenario/expectations.ts: usage, find',
+  // A table that is keyed by gRPC method, and is never serialized.
+  'src/store/server/health/outage-methods.ts:',
   // The lock file holds only the values, separated by spaces.
   'src/persistence/directory-lock.ts: pid, started, number',
   // JSON that is only compared or interned in memory.

@@ -35,3 +35,9 @@ export const isNativePromise = (value: unknown): value is Promise<unknown> =>
 export const isObjectPrototype = (value: object): boolean =>
   value === Object.prototype ||
   (Object.getPrototypeOf(value) === null && Object.hasOwn(value, 'isPrototypeOf'));
+
+/** Whether `value` is an object literal of any realm, or has no prototype. */
+export function hasPlainPrototype(value: object): boolean {
+  const prototype: object | null = Object.getPrototypeOf(value);
+  return prototype === null || isObjectPrototype(prototype);
+}

@@ -1,7 +1,7 @@
 /** The serialization formats of a state machine's commands, results and snapshots. The default is JSON. */
 
 import { messageOf } from '../common/message-of.ts';
-import type { SnapshotFormat } from '../machine/encoded-snapshots.ts';
+import { encodeSnapshot, type SnapshotFormat } from '../machine/encoded-snapshots.ts';
 import { jsonFormat } from '../machine/json-format.ts';
 
 /** Converts values to bytes and back. `jsonFormat(parse)` and `bytesFormat` create formats. */
@@ -61,7 +61,9 @@ function withErrorContext<T>(
   };
   const { isDivisible } = format;
   return {
-    encode: explain('written', (value: T) => format.encode(value)),
+    encode: explain('written', (value: T) =>
+      option === 'snapshot' ? encodeSnapshot(format, value) : format.encode(value),
+    ),
     decode: explain('read', (data: Uint8Array) => format.decode(data)),
     // Some formats can encode a snapshot lazily in parts, while the state machine applies further commands.
     ...(format.encodeParts === undefined

@@ -1,5 +1,5 @@
 import type { Json } from './json.ts';
-import { linesFormat } from './lines-format.ts';
+import { immutableLinesFormat } from './lines-format.ts';
 import type { StateMachine } from './machine.ts';
 import type { MachineKit } from './machine-kit.ts';
 
@@ -26,7 +26,7 @@ export const echoKit: MachineKit<never, Json, Json, null, EchoMachine> = {
   parseCommand: throwUnsupported,
   parseResult: throwUnsupported,
   sizeOfResult: () => 0,
-  snapshots: linesFormat(
+  snapshots: immutableLinesFormat(
     () => [],
     (items) => {
       if (items.length > 0) throw new TypeError('a snapshot of the echo machine must be empty');

@@ -7,9 +7,11 @@ import { bufferingAssembler, OpenParts } from './snapshot-parts.ts';
 export interface SnapshotFormat<Snapshot> {
   /** Serializes a snapshot, or any other value that this format is used for. */
   encode(snapshot: Snapshot): Uint8Array;
+  /** Used instead of `encode` for a snapshot, which must also preserve that an object occurs in several places. */
+  encodeSnapshot?(snapshot: Snapshot): Uint8Array;
   /**
-   * Like `encode`, but produces the bytes lazily, in chunks. Commands are applied between chunks, and must not mutate
-   * `snapshot`. If the node abandons the iterator, it calls `return`.
+   * Like `encode`, but produces the bytes lazily, in chunks. Commands are applied between chunks, and must not affect
+   * the later ones. If the node abandons the iterator, it calls `return`.
    */
   encodeParts?(snapshot: Snapshot): Iterable<Uint8Array>;
   /** @throws Error when the bytes are not what `encode` returned */
@@ -25,6 +27,13 @@ export interface SnapshotFormat<Snapshot> {
    * the machine's `snapshotParts` and `restoreParts` are used.
    */
   readonly isDivisible?: boolean;
+}
+
+export function encodeSnapshot<Snapshot>(
+  format: SnapshotFormat<Snapshot>,
+  snapshot: Snapshot,
+): Uint8Array {
+  return format.encodeSnapshot?.(snapshot) ?? format.encode(snapshot);
 }
 
 /** Wraps a machine so that its snapshots are bytes. Commands, queries and results do not change. */
@@ -58,7 +67,7 @@ export class EncodedSnapshots<Command, Query, Result, Snapshot>
   }
 
   snapshot(): Uint8Array {
-    return this.#format.encode(this.#machine.snapshot());
+    return encodeSnapshot(this.#format, this.#machine.snapshot());
   }
 
   snapshotParts(): Iterable<Uint8Array> {
@@ -66,7 +75,7 @@ export class EncodedSnapshots<Command, Query, Result, Snapshot>
     const parts = format.isDivisible === true ? this.#machine.snapshotParts?.() : undefined;
     if (parts !== undefined) return new OpenParts(encodeEach(parts, format));
     const snapshot = this.#machine.snapshot();
-    return format.encodeParts?.(snapshot) ?? [format.encode(snapshot)];
+    return format.encodeParts?.(snapshot) ?? [encodeSnapshot(format, snapshot)];
   }
 
   restore(snapshot: Uint8Array): void {

@@ -8,22 +8,33 @@ import { isUint8Array } from '../common/realm.ts';
 import { encodeUtf8 } from '../common/utf8.ts';
 import type { SnapshotFormat } from './encoded-snapshots.ts';
 import { type Json, parseJson, stringifyJson } from './json.ts';
-import { findJsonProblem } from './json-problem.ts';
+import { checkJsonValue } from './json-problem.ts';
+import { containersIn, identitySuffix, restoreIdentities } from './object-identity.ts';
 
 /**
  * A format that serializes values as UTF-8 JSON. `encode` throws a TypeError for values that JSON would silently
  * change, such as a Map, NaN or an undefined property. The error gives the path of the value and suggests a fix.
+ * In a snapshot, an object that occurs in several places is restored as one object.
  *
  * @param parse checks and converts a value; if it throws, `decode` throws too
  */
 export function jsonFormat<T>(parse: (value: Json) => T): SnapshotFormat<T> {
   return {
     encode(value) {
-      const problem = findJsonProblem(value);
-      if (problem !== null) throw new TypeError(`JSON cannot represent this value: ${problem}`);
+      checkJsonValue(value);
       return withStringLimit(() => encodeUtf8(stringifyJson(value)));
     },
-    decode: (data) => parse(parseJson(decodeString(data))),
+    encodeSnapshot(value) {
+      checkJsonValue(value);
+      const suffix = [...identitySuffix(containersIn([value]))];
+      return withStringLimit(() => encodeUtf8(stringifyJson(value) + suffix.join('')));
+    },
+    decode(data) {
+      const text = decodeString(data);
+      const value = parseJson(text);
+      restoreIdentities([value], text);
+      return parse(value);
+    },
   };
 }
 

@@ -5,8 +5,17 @@
  * session's result, so it is replicated state and must be identical in all versions.
  */
 
-import { isObjectPrototype } from '../common/realm.ts';
+import { hasPlainPrototype } from '../common/realm.ts';
 import { ExactNumber, maxJsonDepth } from './json.ts';
+
+/** A value that JSON cannot represent. The path is built only on the way back from it, which keeps the search fast. */
+interface Problem {
+  path: string;
+  readonly what: string;
+  readonly advice: string;
+}
+
+const tooDeep = `nested more than ${maxJsonDepth} levels deep`;
 
 /**
  * Describes the first part of `value` that would not survive a JSON round trip, with its path and a suggested fix.
@@ -16,10 +25,19 @@ import { ExactNumber, maxJsonDepth } from './json.ts';
  * Two changes are allowed: -0 becomes 0, and an object without a prototype gets one.
  */
 export function findJsonProblem(value: unknown): string | null {
-  return problemAt(value, '', 0);
+  const problem = problemIn(value, 0);
+  if (problem === null) return null;
+  const { path, what, advice } = problem;
+  return `${(what === tooDeep ? path.slice(0, 60) : path) || 'it'} is ${what}: ${advice}`;
 }
 
-function problemAt(value: unknown, path: string, depth: number): string | null {
+/** @throws TypeError with the result of `findJsonProblem` */
+export function checkJsonValue(value: unknown): void {
+  const problem = findJsonProblem(value);
+  if (problem !== null) throw new TypeError(`JSON cannot represent this value: ${problem}`);
+}
+
+function problemIn(value: unknown, depth: number): Problem | null {
   switch (typeof value) {
     case 'string':
     case 'boolean':
@@ -27,55 +45,37 @@ function problemAt(value: unknown, path: string, depth: number): string | null {
     case 'number':
       return Number.isFinite(value)
         ? null
-        : describeProblem(path, `${value}`, 'JSON supports only finite numbers');
+        : problemOf(`${value}`, 'JSON supports only finite numbers');
     case 'object':
-      return value === null || value instanceof ExactNumber
-        ? null
-        : problemInObject(value, path, depth);
+      return value === null || value instanceof ExactNumber ? null : problemInObject(value, depth);
     case 'undefined':
-      return describeProblem(
-        path,
-        'undefined',
-        path === '' ? 'use null' : 'leave it out, or use null',
-      );
+      return problemOf('undefined', depth === 0 ? 'use null' : 'leave it out, or use null');
     case 'bigint':
-      return describeProblem(path, 'a bigint', 'convert it to a string: String(value)');
+      return problemOf('a bigint', 'convert it to a string: String(value)');
     default:
-      return describeProblem(path, `a ${typeof value}`, 'only plain data can be serialized');
+      return problemOf(`a ${typeof value}`, 'only plain data can be serialized');
   }
 }
 
-function problemInObject(value: object, path: string, depth: number): string | null {
-  if (depth >= maxJsonDepth) {
-    return describeProblem(
-      path.slice(0, 60),
-      `nested more than ${maxJsonDepth} levels deep`,
-      'is there a circular reference?',
-    );
-  }
+function problemInObject(value: object, depth: number): Problem | null {
+  if (depth >= maxJsonDepth) return problemOf(tooDeep, 'is there a circular reference?');
   if (Array.isArray(value)) {
     for (let at = 0; at < value.length; at++) {
-      const problem = problemAt(value[at], `${path}[${at}]`, depth + 1);
-      if (problem !== null) return problem;
+      const problem = problemIn(value[at], depth + 1);
+      if (problem !== null) return within(`[${at}]`, problem);
     }
     return null;
   }
-  const prototype: object | null = Object.getPrototypeOf(value);
-  if (prototype !== null && !isObjectPrototype(prototype))
-    return describeProblem(path, ...describeInstance(value));
+  if (!hasPlainPrototype(value)) return problemOf(...describeInstance(value));
   if (typeof (value as { toJSON?: unknown }).toJSON === 'function') {
-    return describeProblem(
-      path,
-      'an object with a toJSON method',
-      'pass the result of toJSON() instead',
-    );
+    return problemOf('an object with a toJSON method', 'pass the result of toJSON() instead');
   }
   if (Object.getOwnPropertySymbols(value).length > 0) {
-    return describeProblem(path, 'an object with a symbol key', 'JSON keys must be strings');
+    return problemOf('an object with a symbol key', 'JSON keys must be strings');
   }
-  for (const [name, member] of Object.entries(value)) {
-    const problem = problemAt(member, `${path}.${name}`, depth + 1);
-    if (problem !== null) return problem;
+  for (const name of Object.keys(value)) {
+    const problem = problemIn(Reflect.get(value, name), depth + 1);
+    if (problem !== null) return within(`.${name}`, problem);
   }
   return null;
 }
@@ -102,6 +102,11 @@ function describeInstance(value: object): [what: string, advice: string] {
   }
 }
 
-function describeProblem(path: string, what: string, advice: string): string {
-  return `${path === '' ? 'it' : path} is ${what}: ${advice}`;
+function problemOf(what: string, advice: string): Problem {
+  return { path: '', what, advice };
+}
+
+function within(step: string, problem: Problem): Problem {
+  problem.path = step + problem.path;
+  return problem;
 }

@@ -10,7 +10,7 @@ import {
   type KeyValueResult,
   type KeyValueSnapshot,
 } from './key-value.ts';
-import { linesFormat } from './lines-format.ts';
+import { immutableLinesFormat } from './lines-format.ts';
 import type { MachineKit } from './machine-kit.ts';
 
 /** @throws TypeError when `value` is not a command. */
@@ -52,7 +52,7 @@ export function parseKeyValueResult(value: unknown): KeyValueResult {
 }
 
 /** A snapshot as JSON in UTF-8, with one key-value pair per line. */
-export const keyValueSnapshotFormat: SnapshotFormat<KeyValueSnapshot> = linesFormat(
+export const keyValueSnapshotFormat: SnapshotFormat<KeyValueSnapshot> = immutableLinesFormat(
   (snapshot) => snapshot,
   (items) => items.map((item) => pairOf(item, 'a snapshot item')),
 );

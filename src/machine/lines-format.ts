@@ -1,8 +1,16 @@
 /** A format for snapshots of any size: newline-delimited JSON in UTF-8, one item per line. */
 
+import { hasPlainPrototype } from '../common/realm.ts';
 import type { SnapshotFormat } from './encoded-snapshots.ts';
-import { type Json, parseJson, stringifyJson } from './json.ts';
+import { type Json, maxJsonDepth, parseJson, stringifyJson } from './json.ts';
+import { checkJsonValue } from './json-problem.ts';
 import type { Assembler } from './machine.ts';
+import {
+  type Container,
+  identitySuffix,
+  isContainer,
+  restoreIdentities,
+} from './object-identity.ts';
 import { concatBytes } from './snapshot-parts.ts';
 
 const newline = 0x0a;
@@ -12,37 +20,103 @@ const itemsPerPart = 4096;
 const lengthPerPart = 1024 * 1024;
 
 /**
- * Creates a snapshot format that writes one JSON item per line, in parts, so that a large state does not block a node.
- * Unlike `jsonFormat`, it does not check that JSON can represent the items.
+ * Creates a snapshot format that writes one JSON item per line, in parts, so that a large state blocks a node only
+ * briefly. It first copies the objects and arrays of the items, because commands are applied between the parts. Like
+ * `jsonFormat`, it throws a TypeError for a value that JSON would change, and restores a shared object as one object.
  *
- * @param itemsOf lists a snapshot's items; it is iterated lazily, while later commands are being applied
+ * @param itemsOf lists a snapshot's items
  * @param fromItems rebuilds a snapshot from its items, and throws if they are invalid
  */
 export function linesFormat<Snapshot>(
   itemsOf: (snapshot: Snapshot) => Iterable<unknown>,
   fromItems: (items: readonly Json[]) => Snapshot,
 ): SnapshotFormat<Snapshot> {
-  function* encodeParts(snapshot: Snapshot): Iterable<Uint8Array> {
-    let [text, items] = ['', 0];
-    let end = '';
-    for (const item of itemsOf(snapshot)) {
-      if (items === itemsPerPart || text.length > lengthPerPart) {
-        yield new TextEncoder().encode(text);
-        [text, items] = ['', 0];
-      }
-      text += end + stringifyJson(item);
-      items++;
-      end = '\n';
+  return formatOf((snapshot) => partsOfCapture(capture(itemsOf(snapshot))), fromItems);
+}
+
+/** Like `linesFormat`, but reads the items lazily. They must be JSON values that no command ever modifies. */
+export function immutableLinesFormat<Snapshot>(
+  itemsOf: (snapshot: Snapshot) => Iterable<unknown>,
+  fromItems: (items: readonly Json[]) => Snapshot,
+): SnapshotFormat<Snapshot> {
+  return formatOf((snapshot) => partsOf(itemsOf(snapshot)), fromItems);
+}
+
+interface Capture {
+  readonly copies: readonly unknown[];
+  /** The objects and arrays that were copied, in the order in which they open. */
+  readonly originals: readonly Container[];
+}
+
+/** Copies the plain objects and arrays of the items. */
+function capture(items: Iterable<unknown>): Capture {
+  const originals: Container[] = [];
+  const copyOf = (value: unknown, item: unknown, depth: number): unknown => {
+    if (!isContainer(value)) return value;
+    if (depth === maxJsonDepth) checkJsonValue(item); // throws, because the item is too deep or circular
+    if (!Array.isArray(value) && !hasPlainPrototype(value)) return value;
+    originals.push(value);
+    if (Array.isArray(value)) return value.map((element) => copyOf(element, item, depth + 1));
+    const copy = { ...value };
+    for (const key in copy) {
+      if (typeof copy[key] === 'object') copy[key] = copyOf(copy[key], item, depth + 1);
     }
-    yield new TextEncoder().encode(text);
+    return copy;
+  };
+  const copyItem = (item: unknown): unknown => copyOf(item, item, 0);
+  // `map` takes half the time of `Array.from`, during which the node is blocked.
+  const copies = Array.isArray(items) ? items.map(copyItem) : Array.from(items, copyItem);
+  return { copies, originals };
+}
+
+function* partsOfCapture({ copies, originals }: Capture): Iterable<string> {
+  yield* partsOf(checked(copies));
+  yield* identitySuffix(originals);
+}
+
+function* checked(items: readonly unknown[]): Iterable<unknown> {
+  for (const item of items) {
+    checkJsonValue(item);
+    yield item;
   }
+}
+
+function* partsOf(items: Iterable<unknown>): Iterable<string> {
+  let [text, count] = ['', 0];
+  let end = '';
+  for (const item of items) {
+    if (count === itemsPerPart || text.length > lengthPerPart) {
+      yield text;
+      [text, count] = ['', 0];
+    }
+    text += end + stringifyJson(item);
+    count++;
+    end = '\n';
+  }
+  yield text;
+}
+
+function* encodeEach(texts: Iterable<string>): Iterable<Uint8Array> {
+  for (const text of texts) yield new TextEncoder().encode(text);
+}
+
+function formatOf<Snapshot>(
+  textOf: (snapshot: Snapshot) => Iterable<string>,
+  fromItems: (items: readonly Json[]) => Snapshot,
+): SnapshotFormat<Snapshot> {
+  const encodeParts = (snapshot: Snapshot): Iterable<Uint8Array> => encodeEach(textOf(snapshot));
   function decodeParts(): Assembler<Uint8Array, Snapshot> {
     const items: Json[] = [];
-    const lines = new LineReader((line) => items.push(parseJson(line)));
+    let lastLine = '';
+    const lines = new LineReader((line) => {
+      items.push(parseJson(line));
+      lastLine = line;
+    });
     return {
       add: (part) => lines.add(part),
       finish() {
         lines.finish();
+        restoreIdentities(items, lastLine);
         return fromItems(items);
       },
     };

@@ -2,7 +2,7 @@
 
 import { arrayOf, countOf, objectOf, pairOf, required, stringOf } from './fields.ts';
 import type { Json } from './json.ts';
-import { linesFormat } from './lines-format.ts';
+import { immutableLinesFormat } from './lines-format.ts';
 import {
   type KeyOffset,
   type LogsCommand,
@@ -19,7 +19,7 @@ export const logsKit: MachineKit<LogsCommand, LogsQuery, LogsResult, LogsSnapsho
   parseCommand,
   parseResult,
   sizeOfResult: () => 8,
-  snapshots: linesFormat(itemsOf, fromItems),
+  snapshots: immutableLinesFormat(itemsOf, fromItems),
 };
 
 function parseCommand(value: unknown): LogsCommand {

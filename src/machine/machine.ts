@@ -88,8 +88,10 @@ export interface HealableFiles {
 export interface StateMachine<Command, Query, Result, Snapshot> {
   /**
    * Executes a command and returns its result. Report a failed command in the result instead of throwing.
+   *
+   * @param version the machine version that the command was written for; passed only if `machineVersion` is set
    */
-  apply(command: Command): Result;
+  apply(command: Command, version?: number): Result;
   /**
    * Preloads the data that these commands need, for a machine whose state is partly on disk. They are applied when the
    * promise resolves. Returns null if nothing needs loading.
@@ -100,8 +102,8 @@ export interface StateMachine<Command, Query, Result, Snapshot> {
   /** Answers a query without changing the state. */
   query(query: Query): Result;
   /**
-   * Returns the whole state, as a value that later commands do not change. A format with `encodeParts`, such as
-   * `linesFormat`, reads the value while later commands are applied.
+   * Returns the whole state. A format of your own with `encodeParts` reads the value while later commands are applied,
+   * so they must not change it.
    */
   snapshot(): Snapshot;
   /**

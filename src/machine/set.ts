@@ -1,6 +1,6 @@
 import { objectOf, required } from './fields.ts';
 import { canonicalJson, type Json } from './json.ts';
-import { linesFormat } from './lines-format.ts';
+import { immutableLinesFormat } from './lines-format.ts';
 import type { StateMachine } from './machine.ts';
 import type { MachineKit } from './machine-kit.ts';
 
@@ -59,7 +59,7 @@ export const setKit: MachineKit<AddElement, ReadSet, SetResult, readonly Json[],
     return { kind };
   },
   sizeOfResult: () => 0,
-  snapshots: linesFormat(
+  snapshots: immutableLinesFormat(
     (elements) => elements,
     (elements) => elements,
   ),

@@ -2,7 +2,7 @@
 
 import { arrayOf, countOf, estimateJsonSize, objectOf, required } from './fields.ts';
 import type { Json } from './json.ts';
-import { linesFormat } from './lines-format.ts';
+import { immutableLinesFormat } from './lines-format.ts';
 import type { MachineKit } from './machine-kit.ts';
 import {
   contentOf,
@@ -29,7 +29,7 @@ export const transactionsKit: MachineKit<
     result.kind === 'committed'
       ? result.reads.reduce<number>((sum, read) => sum + estimateJsonSize(read), 0)
       : 0,
-  snapshots: linesFormat(itemsOf, (items) => items.map(parseItem)),
+  snapshots: immutableLinesFormat(itemsOf, (items) => items.map(parseItem)),
 };
 
 function parseOperation(value: Json): MicroOperation {

@@ -9,6 +9,11 @@ import { ExactNumber } from '../../../machine/json.ts';
 import { bytesFormat } from '../../../machine/json-format.ts';
 import { findJsonProblem } from '../../../machine/json-problem.ts';
 import type { Assembler, StateMachine } from '../../../machine/machine.ts';
+import {
+  containersIn,
+  identitySuffix,
+  restoreIdentities,
+} from '../../../machine/object-identity.ts';
 import { concatBytes } from '../../../machine/snapshot-parts.ts';
 import { isSameValue } from '../../check/invariants/same-value.ts';
 
@@ -23,7 +28,7 @@ export interface UserMachineOptions<Command, Query, Result, Snapshot> {
 export class IsolatedMachine<C, Q, R, S> implements StateMachine<C, Q, R, Uint8Array> {
   /** The method that produces the parts of a snapshot, or null if a snapshot is encoded at once. */
   readonly partsMethod: 'snapshotParts' | 'encodeParts' | null = null;
-  readonly #machine: { apply(command: C, version?: number): R; query(query: Q): R };
+  readonly #machine: StateMachine<C, Q, R, S>;
   readonly #snapshots: EncodedSnapshots<C, Q, R, S>;
   readonly #version: number | undefined;
 
@@ -102,12 +107,16 @@ function defaultFormatOf<S>(machine: StateMachine<never, never, unknown, S>): Sn
           'snapshotFormat is required for a snapshot that is neither bytes nor a JSON value',
         );
       }
-      return concatBytes([Uint8Array.of(jsonTag), new TextEncoder().encode(text)]);
+      const suffix = [...identitySuffix(containersIn([snapshot]))].join('');
+      return concatBytes([Uint8Array.of(jsonTag), new TextEncoder().encode(text + suffix)]);
     },
     decode(data) {
       const content = data.slice(1);
       if (data[0] === bytesTag) return content as S;
-      return JSON.parse(new TextDecoder().decode(content));
+      const text = new TextDecoder().decode(content);
+      const snapshot: S = JSON.parse(text);
+      restoreIdentities([snapshot], text);
+      return snapshot;
     },
   };
 }

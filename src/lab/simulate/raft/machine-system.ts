@@ -3,6 +3,7 @@
 import { deserialize, serialize } from 'node:v8';
 import type { SnapshotFormat } from '../../../machine/encoded-snapshots.ts';
 import type { StateMachine } from '../../../machine/machine.ts';
+import { withoutIdentitySuffix } from '../../../machine/object-identity.ts';
 import type { SessionCommand } from '../../../machine/session-command.ts';
 import { resultOverheadBytes, SessionMachine } from '../../../machine/sessions.ts';
 import { concatBytes } from '../../../machine/snapshot-parts.ts';
@@ -123,7 +124,7 @@ class ReplicaProcess<C, Q, R, S> implements NodeProcess<MachineBody<C, Q, R>> {
   }
 
   machineState(): string {
-    return Buffer.from(this.#machine.snapshot()).toString('latin1');
+    return Buffer.from(withoutIdentitySuffix(this.#machine.snapshot())).toString('latin1');
   }
 
   receive(message: NetworkMessage<MachineBody<C, Q, R>>): void {

@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { type SimulateOptions, simulate, type Violation } from '../../../../src/lab/simulator.ts';
-import { linesFormat } from '../../../../src/machine/lines-format.ts';
+import { immutableLinesFormat, linesFormat } from '../../../../src/machine/lines-format.ts';
 
 interface Account {
   readonly name: string;
@@ -165,9 +165,34 @@ for (const [mistake, machine] of Object.entries(liveMachines)) {
 }
 
 test('simulate detects commands that mutate the value that encodeParts reads', async () => {
-  const violation = await violationOf({ machine: () => new Accounts(), snapshotFormat });
+  const machine = () => new Accounts();
+  const lazyFormat = immutableLinesFormat<unknown>(
+    (accounts) => accounts as Account[],
+    (items) => items,
+  );
+  const violation = await violationOf({ machine, snapshotFormat: lazyFormat });
   assert.equal(violation?.rule, 'later commands do not change a snapshot');
   assert.match(violation.detail, /^snapshot returns live state/);
+  assert.equal(await violationOf({ machine, snapshotFormat }), null, 'linesFormat makes a copy');
+});
+
+test('simulate restores an object that is in two indexes as one object, as a node does', async () => {
+  class Indexed extends Accounts {
+    list: Account[] = [];
+    override apply(deposit: Account): Account {
+      const account = super.apply(deposit);
+      if (account === deposit) this.list.push(account);
+      return account;
+    }
+    override snapshot(): unknown {
+      return [super.snapshot(), this.list];
+    }
+    override restore([accounts, list]: [Account[], Account[]]): void {
+      super.restore(accounts);
+      this.list = list;
+    }
+  }
+  assert.equal(await violationOf({ machine: () => new Indexed() }), null);
 });
 
 test('simulate detects a snapshotParts that omits part of the state', async () => {

@@ -68,7 +68,7 @@ export class Effects<Command, Query, Result> {
       case 'apply':
         return this.#apply(effect);
       case 'readReady':
-        return this.#answerQuery(effect.requestId, effect.index);
+        return this.#answerQuery(effect.requestId);
       case 'takeSnapshot':
         return this.#takeSnapshot(effect.snapshot);
       case 'restore':
@@ -119,8 +119,10 @@ export class Effects<Command, Query, Result> {
 
   #restore(snapshot: SnapshotMeta): void {
     this.#applier.restore(snapshot, (isRestored) => {
-      if (isRestored) this.#recordApplied(snapshot.index);
-      else this.#driver.halt(`snapshot at index ${snapshot.index} not found in the log store`);
+      if (!isRestored)
+        return this.#driver.halt(`snapshot at index ${snapshot.index} not found in the log store`);
+      this.#recordApplied(snapshot.index);
+      this.#options.observer?.onSnapshotRestored?.(snapshot.index);
     });
   }
 
@@ -179,15 +181,15 @@ export class Effects<Command, Query, Result> {
     if (isBehind !== view.isBehind) this.#driver.step({ kind: 'applyLag', isBehind });
   }
 
-  /** Answers a query. The machine has already applied everything up to `index`. */
-  #answerQuery(requestId: RequestId, index: LogIndex): void {
+  /** Answers a query once the machine has applied the earlier effects, which may go beyond the read index. */
+  #answerQuery(requestId: RequestId): void {
     const request = this.#coreRequests.take(requestId);
     if (request === null || !('query' in request)) return;
     this.#applier.query(request.query, (result, tookMs) => {
       // Include queries in the throughput estimate only if load shedding is enabled, because they then count towards
       // its limit on in-flight requests.
       if (this.#options.shedsLoad) this.#localApplySpeed.record(0, tookMs);
-      request.onOutcome({ kind: 'done', result, index });
+      request.onOutcome({ kind: 'done', result, index: this.#driver.view.appliedIndex });
     });
   }
 

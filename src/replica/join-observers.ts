@@ -18,6 +18,7 @@ const hooks: { readonly [H in Hook]-?: true } = {
   onAnswered: true,
   onTimer: true,
   onSnapshotLoaded: true,
+  onSnapshotRestored: true,
   onApplied: true,
   onSnapshotTaken: true,
   onForwarded: true,

@@ -49,6 +49,8 @@ export interface Observer {
   onTimer?(lateMs: number): void;
   /** A snapshot of this size was found in the store at startup. `onLoaded` follows. */
   onSnapshotLoaded?(bytes: number): void;
+  /** A snapshot has replaced the machine's state with the one at `index`, at startup or later. */
+  onSnapshotRestored?(index: number): void;
   /** The machine has applied this many entries in one batch, and their clients were answered. */
   onApplied?(entries: number, durationMs: number): void;
   /** A snapshot is durable. `durationMs` counts from when the machine began to take it. */

@@ -40,6 +40,7 @@ export async function load<Command>({
     if (snapshot === null) return { snapshot, ...log };
     observer.onSnapshotLoaded?.(snapshot.data.length);
     machine.restore(snapshot.data);
+    observer.onSnapshotRestored?.(snapshot.meta.index);
     return { snapshot: snapshot.meta, ...log };
   }
   const log = await store.loadLog();
@@ -49,6 +50,7 @@ export async function load<Command>({
     throw new Error(`snapshot at index ${log.snapshot.index} not found in the log store`);
   observer.onSnapshotLoaded?.(snapshot.bytes);
   await restoreParts(machine, snapshot);
+  observer.onSnapshotRestored?.(log.snapshot.index);
   return log;
 }
 

@@ -91,8 +91,8 @@ export interface NodeOptions<Command, Query, Result, Snapshot> {
    */
   readonly relaying?: boolean;
   /**
-   * Enables divergence detection. As leader, this node periodically makes all nodes compare their state machines. It
-   * also stops serving requests if its own state has diverged. See docs/library/checks.md. Default: true.
+   * Whether the nodes compare their command results and states, and stop if theirs are wrong. False accepts whatever
+   * the machine computes. See docs/library/checks.md. Default: true.
    */
   readonly compareStates?: boolean;
   /** Settings of the core, such as `snapshotEntries`. */
@@ -125,11 +125,16 @@ export interface NodeObserver<Command = unknown, Result = unknown> {
    * This node's machine has applied a command, which is in the log at `index`. Called once for each
    * command that takes effect, in the order of the log, on every node. After a restart, the
    * commands since the last snapshot are applied and reported again. Commands that a node receives
-   * as part of a snapshot are not reported.
+   * as part of a snapshot are not reported: see `onSnapshotRestored`.
    *
    * @param result undefined if the result's format cannot encode it
    */
   onCommand?(command: Command, result: Result, index: number): void;
+  /**
+   * A snapshot has replaced the machine's state with the one at `index`, at startup or because the node was behind.
+   * Rebuild whatever you derive from `onCommand`.
+   */
+  onSnapshotRestored?(index: number): void;
   /** The machine has applied this many log entries in one batch. */
   onApplied?(entries: number, durationMs: number): void;
   /** A snapshot is durable. `durationMs` counts from when the machine began to take it. */

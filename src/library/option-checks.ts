@@ -68,6 +68,7 @@ const observer: OptionKinds<NodeObserver> = {
   onRoleChange: 'function',
   onAnswered: 'function',
   onCommand: 'function',
+  onSnapshotRestored: 'function',
   onApplied: 'function',
   onSnapshotTaken: 'function',
   onTimer: 'function',

@@ -162,7 +162,7 @@ for (const [name, source] of Object.entries(sources)) {
   const createMachine = (cursors: Cursors) => {
     const { machine, formats } = source(cursors);
     const pages = Object.assign(machine(), { pages: 10 });
-    return { pages, machine: new TextMachine(pages, withDefaults(formats), false) };
+    return { pages, machine: new TextMachine({ machine: pages, formats: withDefaults(formats) }) };
   };
 
   test(`${name} of a backup is closed before a restore replaces the state`, () => {

@@ -397,7 +397,10 @@ test('a backup in progress starts over when the node installs a snapshot from th
   const parts = new StreamingMachine();
   for (const byte of [1, 2, 3]) parts.apply(byte);
   const formats = withDefaults<number, number, Uint8Array>({ snapshot: bytesFormat });
-  const machine = new TextMachine<number, undefined, number, Uint8Array>(parts, formats, false);
+  const machine = new TextMachine<number, undefined, number, Uint8Array>({
+    machine: parts,
+    formats,
+  });
   parts.onSecondPart = () => {
     parts.onSecondPart = () => {};
     queueMicrotask(() => machine.restore(new Uint8Array(StreamingMachine.bytes).fill(9)));

@@ -3,9 +3,15 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { VirtualClock } from '../../src/lab/model/time/virtual-clock.ts';
-import { type LoggedCommand, startNode } from '../../src/library/index.ts';
+import {
+  type LoggedCommand,
+  type NodeObserver,
+  type Outcome,
+  startNode,
+} from '../../src/library/index.ts';
 import { MemoryStore } from '../../src/persistence/index.ts';
 import { advanceUntilSettled, leaderOf, Sum, type SumNode, startSumCluster } from './cluster.ts';
+import { DurableCluster } from './durable-cluster.ts';
 
 type Event = readonly [command: number, result: number, index: number];
 
@@ -125,4 +131,48 @@ test('onCommand receives copies, and undefined for a result that cannot be encod
     /has taken effect/,
   );
   assert.deepEqual(results, [[], undefined]);
+});
+
+test("a query's result is the state at its index, while other commands are applied", async () => {
+  const indices: number[] = [];
+  const { clock, nodes } = await startSumCluster({}, (id) =>
+    id === 'a' ? { observer: { onCommand: (_, __, index) => void indices.push(index) } } : {},
+  );
+  await clock.advance(1000);
+  const queries: Promise<Outcome<number>>[] = [];
+  for (let ms = 0; ms < 50; ms++) {
+    for (const node of nodes) {
+      queries.push(node.submit({ kind: 'query', query: 'sum' }));
+      void node.command(1);
+    }
+    await clock.advance(1);
+  }
+  await clock.advance(1000);
+  for (const outcome of await Promise.all(queries)) {
+    assert.ok(outcome.kind === 'done');
+    assert.equal(outcome.result, indices.filter((index) => index <= outcome.index).length);
+  }
+});
+
+test('onSnapshotRestored reports a received snapshot and the one at startup, before the commands that follow', async () => {
+  const events: (readonly [kind: string, index: number])[] = [];
+  const observer: NodeObserver = {
+    onCommand: (_, __, index) => void events.push(['command', index]),
+    onSnapshotRestored: (index) => void events.push(['snapshot', index]),
+  };
+  const settings = { snapshotEntries: 10, trailingEntries: 0 };
+  const cluster = new DurableCluster({ machine: () => new Sum(), settings });
+  await cluster.start('ab');
+  for (let count = 0; count < 20; count++) await cluster.command('a');
+  for (const _ of ['received', 'at startup']) {
+    events.length = 0;
+    await cluster.start('c', { observer, settings: {} });
+    await cluster.command('c');
+    await cluster.query('c');
+    const [first, ...commands] = events;
+    const { snapshotIndex } = cluster.node('c').status();
+    assert.deepEqual(first, ['snapshot', snapshotIndex]);
+    assert.ok(commands.length > 0);
+    assert.ok(commands.every(([kind, index]) => kind === 'command' && index > snapshotIndex));
+  }
 });

@@ -82,7 +82,7 @@ test('a node whose state differs from a majority stops, and says what differs', 
   }
 });
 
-test('a diverged node without machineVersion is reported to all observers, and keeps running', async () => {
+test('without machineVersion, a node whose state differs but whose results do not is reported to all observers, and keeps running', async () => {
   const { cluster, reported } = await startDiverging({ b: () => 1 });
   for (const node of cluster.nodes) {
     assert.equal(haltReasonOf(node), null);
@@ -145,10 +145,10 @@ async function restartWithChangedMachine(version: Partial<SumOptions>): Promise<
 
 test('a node halts on log replay if its state machine changed without a new machineVersion', async () => {
   const { node } = await restartWithChangedMachine({ machineVersion: 1 });
-  assert.match(haltReasonOf(node) ?? '', /of a differ .*changed without a new machineV/);
+  assert.match(haltReasonOf(node) ?? '', /of a differ .*needs a higher machineVersion/);
 });
 
-test('a node without machineVersion keeps running if its state machine has changed, and reports the divergence', async () => {
+test('a node without machineVersion keeps running if a change of its state machine affects no result, and reports it', async () => {
   const { node, reported } = await restartWithChangedMachine({});
   assert.equal(haltReasonOf(node), null);
   assert.deepEqual(
@@ -158,7 +158,7 @@ test('a node without machineVersion keeps running if its state machine has chang
 });
 
 // Nodes of different releases compare these hashes. The snapshot of the sessions is part of them.
-test('the hash of a state is the same in every release', async (t) => {
+test('the hash of a state and the digest of its results are the same in every release', async (t) => {
   const clock = new VirtualClock();
   const write = t.mock.method(MemoryStore.prototype, 'write');
   const machine = (): Sum => new Sum();
@@ -174,5 +174,6 @@ test('the hash of a state is the same in every release', async (t) => {
   await clock.advance(10_000);
   await node.stop();
   const written = JSON.stringify(write.mock.calls.map((call) => call.arguments));
-  assert.match(written, /"hash\\*":\\*"032d286491c48496/);
+  assert.match(written, /"hash\\*":\\*"c8cc41ee4baf416e/);
+  assert.match(written, /"digest\\*":\[\[0,1,-1247039517\]\]/);
 });

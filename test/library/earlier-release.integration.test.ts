@@ -1,4 +1,4 @@
-/** Compatibility of this version with the nodes, directories and backups of 0.5.0 and 0.6.0. */
+/** Compatibility of this version with the nodes, directories and backups of 0.5.0 to 0.7.0. */
 
 import assert from 'node:assert/strict';
 import { join } from 'node:path';
@@ -6,10 +6,12 @@ import { test } from 'node:test';
 import * as current from '../../src/library/index.ts';
 import { eventLoopClock, until } from '../cluster/transport/tcp-helpers.ts';
 import { earlierLibrary, releases } from '../store/server/earlier-version.ts';
+import { Sum, type SumNode } from './cluster.ts';
 import { longTimeout, TcpCluster } from './tcp-cluster.ts';
 
 const earlier = await earlierLibrary(releases['0.5.0']);
 const previous = await earlierLibrary(releases['0.6.0']);
+const latest = await earlierLibrary(releases['0.7.0']);
 
 /** Keeps a note for each command, and returns the command's version. */
 class Notes {
@@ -36,7 +38,11 @@ class Notes {
 const options = () => ({ machine: () => new Notes(), machineVersion: 2 });
 const note = { text: 'a' };
 
-for (const [version, library] of Object.entries({ '0.5.0': earlier, '0.6.0': previous })) {
+for (const [version, library] of Object.entries({
+  '0.5.0': earlier,
+  '0.6.0': previous,
+  '0.7.0': latest,
+})) {
   test(`nodes of ${version} can be upgraded one at a time, and downgraded again`, async (t) => {
     const divergences: current.Divergence[] = [];
     const overrides = {
@@ -151,7 +157,48 @@ test('a cluster whose initial state was replaced under 0.6.0 still starts, and k
   cluster.library = current;
   const node = await cluster.start('a', program(2, 10));
   assert.equal(await node.query(null, longTimeout), 12);
-  assert.match(node.explain(), /cannot replay the log from the cluster's initial state/);
   await until('a has taken a snapshot', () => node.status().snapshotIndex > 0);
   assert.equal(await (await cluster.start('a', program(3, 20))).query(null, longTimeout), 12);
+});
+
+/** Sends a command, and waits until the log has a comparison of the state after it. */
+async function commandAndComparison(node: SumNode, command: number): Promise<void> {
+  const outcome = await node.submit({ kind: 'command', command }, longTimeout);
+  assert.ok(outcome.kind === 'done');
+  await until('the state hash is logged', () => node.status().commitIndex >= outcome.index + 2);
+}
+
+/** A program without `machineVersion`. */
+const withFee = (fee: number) => ({
+  machine: () => {
+    const sum = new Sum();
+    return Object.assign(sum, { apply: (amount: number) => (sum.total += amount - fee) });
+  },
+});
+
+test('a log of 0.7.0 opens with the program that last wrote it, but not with one that changes its results', async (t) => {
+  const cluster = new TcpCluster(t, () => withFee(1), ['a']);
+  cluster.library = latest;
+  await cluster.bootstrap(100);
+  await commandAndComparison(cluster.nodeOf('a'), 100);
+  await commandAndComparison(await cluster.start('a', withFee(5)), 100);
+  cluster.library = current;
+  const changed = await cluster.start('a', withFee(7));
+  await assert.rejects(changed.query('sum', longTimeout), /state is wrong/);
+  assert.equal(await (await cluster.start('a', withFee(5))).query('sum', longTimeout), 285);
+});
+
+test('a node of 0.7.0 catches up from a snapshot with shared objects', async (t) => {
+  const shared = { text: 'a' };
+  const machine = () => {
+    const notes = new Notes();
+    return Object.assign(notes, { apply: () => notes.notes.push(shared) });
+  };
+  const settings = { snapshotEntries: 5, trailingEntries: 0 };
+  const cluster = new TcpCluster(t, () => ({ machine, settings }));
+  await cluster.bootstrap(note);
+  await cluster.nodeOf('c').stop();
+  for (let count = 0; count < 20; count++) await cluster.nodeOf('a').command(note, longTimeout);
+  cluster.library = latest;
+  assert.equal(await (await cluster.start('c')).query(null, longTimeout), 23);
 });

@@ -221,7 +221,7 @@ test('a restarted node can reuse its metrics registry, even after a failed start
   await second.stop();
 });
 
-test('a node whose state has diverged is alive but not ready, and emits a process warning', async (t) => {
+test('a node whose state has diverged fails both health checks, and emits a process warning', async (t) => {
   const cluster = await startMonitoredCluster(t);
   const warn = t.mock.method(process, 'emitWarning', () => {});
   const { leader } = await electLeader(cluster);
@@ -231,8 +231,8 @@ test('a node whose state has diverged is alive but not ready, and emits a proces
   await cluster.clock.advance(7000);
   await advanceUntilSettled(cluster.clock, leader.command(1));
   await cluster.clock.advance(7000);
-  assert.match(await cluster.probe(learner, 'readyz'), /^consistent failed: .* state is wrong/);
-  assert.equal(await cluster.probe(learner, 'livez'), 'ok');
+  assert.match(await cluster.probe(learner, 'readyz'), /consistent failed: .* state is wrong/);
+  assert.match(await cluster.probe(learner, 'livez'), /has stopped: .* state is wrong/);
   const codes = warn.mock.calls.map((call) => call.arguments[1]);
   assert.deepEqual(codes.at(-1), { code: 'RAFTWRIGHT_STATE_WRONG' });
 });

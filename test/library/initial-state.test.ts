@@ -176,21 +176,22 @@ const incompatible = {
 };
 
 for (const [method, Machine] of Object.entries(incompatible)) {
-  test(`a program whose ${method} method fails on the recorded initial state warns, and starts from its own`, async () => {
+  test(`a program whose ${method} method fails on the recorded initial state stops, and keeps the log`, async () => {
     const cluster = new DurableCluster({ machine: () => new Account() });
     await cluster.start('abc');
     await cluster.command('a', 100);
-    for (const id of 'abc') {
-      await cluster.start(id, { machine: () => new Machine() });
-      assert.deepEqual(await cluster.query(id), { balance: 100, deposits: 1 });
-      await cluster.ready(id);
-      assert.deepEqual(cluster.node(id).queryStale(null), { balance: 100, deposits: 1 });
-      assert.equal(cluster.warningsOf(id).at(-1), 'RAFTWRIGHT_INITIAL_STATE_IGNORED');
-    }
+    await cluster.start('a', { machine: () => new Machine() });
+    await assert.rejects(
+      cluster.query('a'),
+      /cannot replay the log from the cluster's initial state/,
+    );
+    await assert.rejects(cluster.ready('a'));
+    await cluster.start('a');
+    assert.deepEqual(await cluster.query('a'), { balance: 100 });
   });
 }
 
-test('a replay from the wrong initial state is not made permanent by a snapshot', async () => {
+test('a replay from the wrong initial state is neither served nor made permanent by a snapshot', async () => {
   const unreadable = () => ({
     ...tickets(1)(),
     restore: ({ left }: { left: number }) => assert.equal(left, 1),
@@ -199,9 +200,8 @@ test('a replay from the wrong initial state is not made permanent by a snapshot'
   await cluster.start('a');
   for (let sold = 0; sold < 3; sold++) await cluster.command('a');
   await cluster.clock.advance(7000);
-  await cluster.start('a', { machine: unreadable });
-  assert.equal(await cluster.query('a'), 1);
-  await cluster.clock.advance(12_000);
+  await cluster.start('a', { machine: unreadable, settings: { snapshotEntries: 1 } });
+  await assert.rejects(cluster.query('a'), /state is wrong/);
   await cluster.start('a', { machine: tickets(1) });
   assert.equal(await cluster.query('a'), 3);
 });

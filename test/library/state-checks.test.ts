@@ -149,34 +149,6 @@ test('state comparisons resume when a state shrinks below the size limit', async
   assert.doesNotMatch(cluster.node('b').explain(), /skipped the state comparison/);
 });
 
-test('a diverged node without machineVersion refuses requests and leadership, but still votes', async () => {
-  const cluster = new DurableCluster({ machine: () => new Sum() });
-  const wrong = { machine: () => new Doubling(), settings: { priority: 1 } };
-  await cluster.start('ab');
-  await cluster.start('c', wrong);
-  await cluster.clock.advance(3000);
-  assert.equal(cluster.node('a').leader, 'c');
-  await cluster.command('a', 5);
-  await cluster.clock.advance(8000);
-  const refusal = { mayHaveHappened: false, message: /This node's state is wrong/ };
-  await assert.rejects(cluster.query('c'), refusal);
-  await assert.rejects(cluster.command('c'), refusal);
-  await assert.rejects(cluster.node('c').backup('never written'), refusal);
-  assert.throws(() => cluster.node('c').queryStale(), refusal);
-  assert.match(cluster.node('c').explain(), refusal.message);
-  assert.deepEqual(cluster.warningsOf('c'), ['RAFTWRIGHT_STATE_WRONG']);
-  const { currentTerm } = cluster.node('a').status();
-  await cluster.clock.advance(5000);
-  assert.equal(cluster.node('a').status().currentTerm, currentTerm, 'its priority is ignored');
-
-  await cluster.start('c', wrong);
-  await assert.rejects(cluster.query('c'), refusal, 'a restart does not hide the divergence');
-  await advanceUntilSettled(cluster.clock, cluster.node('b').leave());
-  assert.equal(await cluster.command('a', 1), 6);
-  await cluster.start('c');
-  assert.equal(await cluster.query('c'), 6, 'the correct state machine repairs the node');
-});
-
 test('without machineVersion, a timestamp in the state only causes a warning', async () => {
   const stamped = (now: number) => () => {
     const sum = new Sum();
@@ -234,18 +206,6 @@ test('with binary snapshots, a diverged node is detected by comparing command re
     `${await advanceUntilSettled(cluster.clock, cluster.node('c').stopped)}`,
     /state is wrong/,
   );
-});
-
-test('a node that diverges during a rolling deployment serves again once a majority is upgraded', async () => {
-  const cluster = new DurableCluster({ machine: () => new Sum() });
-  await cluster.start('abc');
-  await cluster.command('a', 5);
-  await cluster.start('a', { machine: () => new Doubling() });
-  await cluster.clock.advance(7000);
-  await assert.rejects(cluster.query('a'), /state is wrong/);
-  await cluster.start('b', { machine: () => new Doubling() });
-  await cluster.clock.advance(7000);
-  assert.equal(await cluster.query('a'), 10);
 });
 
 test('a node with compareStates: false keeps serving although its state differs from the majority', async () => {
@@ -324,4 +284,54 @@ test('a diverged node does not serve wrong results after restarting from its own
     const answer = await cluster.query('c').catch((error: Error) => error.message);
     if (answer !== commands) assert.match(`${answer}`, /state is wrong/, `${commands} commands`);
   }
+});
+
+test('with machineVersion, a wrong state that no result shows stops a node again after a restart from any snapshot', async () => {
+  const silent = (Machine: typeof Sum) => () => {
+    const sum = new Machine();
+    return {
+      apply: (amount: number) => void sum.apply(amount),
+      query: () => sum.total,
+      snapshot: () => ({ total: sum.total }),
+      restore: ({ total }: { total: number }) => sum.restore(total),
+    };
+  };
+  for (const snapshotEntries of [1, 2, 3, 4, 5]) {
+    const cluster = new DurableCluster({ machine: silent(Sum), machineVersion: 1 });
+    await cluster.start('ab');
+    await cluster.start('c', { machine: silent(Doubling), settings: { snapshotEntries } });
+    await cluster.ready('abc');
+    await cluster.command('a');
+    await cluster.clock.advance(7000);
+    await assert.rejects(cluster.query('c'), /state is wrong/);
+    await cluster.start('c');
+    const answer = await cluster.query('c').catch((error: Error) => error.message);
+    if (answer !== 1) assert.match(`${answer}`, /state is wrong/, `${snapshotEntries} entries`);
+  }
+});
+
+test('a directory of 0.8.0 opens with its shared objects, and its result digests are checked', async (t) => {
+  t.mock.method(process, 'emitWarning', () => {});
+  const open = async (fee: number) => {
+    const directory = temporaryDirectory();
+    cpSync(repositoryFile('test/library/digest-store'), directory, { recursive: true });
+    const account = { balance: 0 };
+    let state = { byId: account, byName: account };
+    const machine = () => ({
+      apply(amount: number) {
+        state.byId.balance += amount - fee;
+        return state.byId;
+      },
+      query: () => ({ balance: state.byName.balance }),
+      snapshot: () => state,
+      restore(snapshot: typeof state) {
+        state = snapshot;
+      },
+    });
+    const options = { id: 'a', nodes: ['a'], machine, timeoutMs: hangMs };
+    const node = await startNode({ ...options, storage: { directory } });
+    return node.query().finally(() => node.stop());
+  };
+  assert.deepEqual(await open(1), { balance: 990 });
+  await assert.rejects(open(5), /state is wrong/);
 });

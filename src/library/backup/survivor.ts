@@ -20,7 +20,7 @@ import { readStore, refusalOf } from '../../persistence/store-reading.ts';
 import { batchesOf } from '../../replica/applier.ts';
 import { partsOf } from '../../replica/files-format.ts';
 import { restoreParts } from '../../replica/restoring.ts';
-import { StateCheck, type StateCheckOptions } from '../divergence/state-check.ts';
+import { MachineChecks, type MachineChecksOptions } from '../divergence/machine-checks.ts';
 import { recoveryPage } from '../errors.ts';
 import type { Host } from '../host.ts';
 import { type LoggedCommand, loggedCommandFormat } from '../machine/logged-command.ts';
@@ -30,7 +30,10 @@ import { Warnings } from '../warnings.ts';
 
 /** The state machine and options used to replay a surviving node's log. The replay has its own client sessions. */
 export type ReplayOptions = Pick<RegistryMachineOptions<never>, 'machine' | 'initialState'> &
-  Pick<StateCheckOptions, 'machine' | 'version' | 'formats' | 'clock' | 'compareStates'>;
+  Pick<
+    MachineChecksOptions,
+    'machine' | 'version' | 'formats' | 'clock' | 'compareStates' | 'restoreCheck'
+  >;
 
 export interface RecoveryResult {
   /** The highest version of any command. */
@@ -42,7 +45,7 @@ export interface RecoveryResult {
 }
 
 const divergedSurvivorMessage =
-  'its state differs from that of a majority, according to the state hashes in its log. Use the program that wrote the log, ' +
+  'its state differs from that of a majority, according to the hashes in its log. Use the program that wrote the log, ' +
   'another survivor or a backup. To accept the state as it is, set compareStates: false';
 
 const isWithin = (path: string, folder: string): boolean =>
@@ -95,12 +98,14 @@ export async function replaySurvivor(
   try {
     const { identity, replay } = await readSurvivor(host, disk);
     const old = { ...replayOptions, id: identity.node };
-    const check = new StateCheck({ ...old, warnings: new Warnings(() => {}), onDiverged() {} });
-    const machine = new RegistryMachine({ ...old, check });
-    check.recordStoredEntries(replay.entries);
+    const warnings = new Warnings(() => {});
+    const checks = new MachineChecks({ ...old, warnings, onDiverged() {}, onResolved() {} });
+    const machine = new RegistryMachine({ ...old, checks });
+    checks.states.recordStoredEntries(replay.entries);
     const last = await applyLog(disk, replay, machine).finally(() => {
-      if (check.wrongState !== null) throw new Error(divergedSurvivorMessage);
+      if (checks.verdict.objection !== null) throw new Error(divergedSurvivorMessage);
     });
+    machine.endReplay();
     const committed = await committedIndexOf(disk, replay);
     return {
       usedVersion: machine.registry.usedVersion,

@@ -1,8 +1,7 @@
-/** Compares the nodes' state machines, and describes any divergence between them. */
+/** Compares the hashes of the nodes' states, and describes any divergence between them. */
 
 import type { StateHash } from '../machine/internal-commands.ts';
 import { type Comparison, majorityState } from '../machine/machine-registry.ts';
-import { differsFromMajority } from './divergence-verdict.ts';
 
 /**
  * Nodes that have applied the same commands have different snapshots or results. Their machines
@@ -17,16 +16,31 @@ export interface Divergence {
    */
   readonly nodes: readonly string[];
   /**
-   * Whether `nodes` have definitely diverged, because their decoded values differ from the majority's. If false, the
+   * Whether `nodes` have definitely diverged, because their results or decoded values differ from the majority's. If false, the
    * snapshots may differ only in ordering or encoding, or, without `machineVersion`, in values such as timestamps.
    */
   readonly isConclusive?: boolean;
-  /** The hash of the majority's state, or null when there is no majority. */
+  /** The hash of the majority's state or results, or null when there is no majority. */
   readonly majority: string | null;
-  /** The hash of each node's state. */
+  /** The hash of each node's state or results. */
   readonly hashes: { readonly [node: string]: string };
   /** A description in one sentence, for a log. */
   readonly message: string;
+}
+
+/** Whether a state hash proves that its node has diverged from a majority that runs the same machine version. */
+export function differsFromMajority(comparison: Comparison, node: StateHash): boolean {
+  return (['state', 'results'] as const).some((field) => {
+    const majority = majorityState(comparison, field);
+    const [theirs, own] = [majority?.[field], node[field]];
+    if (!theirs || !own || majority?.version !== node.version) return false;
+    const [[theirNames, theirValues], [ownNames, ownValues]] = [theirs, own];
+    if (ownValues === theirValues) return false;
+    // Without `machineVersion`, one node may run newer code, whose results have other properties.
+    if (node.version === 0) return field === 'results' && ownNames === theirNames;
+    // A correct `restore` may change derived values, such as a checksum or the indices of a string table.
+    return field === 'results' || !(node.isRestored || majority.isRestored);
+  });
 }
 
 /**

@@ -9,14 +9,14 @@
  * Fingerprints are stored in Raft logs, so a changed algorithm must use new fields in internal-commands.ts.
  */
 
-import { isDate, isMap, isObjectPrototype, isSet, isUint8Array } from '../../common/realm.ts';
+import { hasPlainPrototype, isDate, isMap, isSet, isUint8Array } from '../../common/realm.ts';
 import { maxJsonDepth } from '../../machine/json.ts';
 
 /** The hash of the set of property names, and the hash of the scalars. */
 export type Fingerprint = readonly [names: number, values: number];
 
 /** Limits the work of traversing a value. An object with several references to it is visited once per reference. */
-const maxVisits = 5_000_000;
+export const maxVisits = 5_000_000;
 
 /**
  * Matches strings that look like base64 or hex. They are not hashed, because equal values may be encoded differently.
@@ -66,9 +66,7 @@ export function fingerprintOf(root: unknown): Fingerprint | null {
 
 /** Whether a value is a plain object, including one from another realm, such as a `vm` context. */
 function isPlainObject(value: unknown): value is { readonly [key: string]: unknown } {
-  if (typeof value !== 'object' || value === null) return false;
-  const prototype: object | null = Object.getPrototypeOf(value);
-  return prototype === null || isObjectPrototype(prototype);
+  return typeof value === 'object' && value !== null && hasPlainPrototype(value);
 }
 
 function hashOfScalar(value: unknown): number | null {
@@ -77,26 +75,28 @@ function hashOfScalar(value: unknown): number | null {
       return encodedBytes.test(value) ? null : hashOfCharacters(value);
     case 'number':
     case 'bigint':
-    case 'boolean': {
-      const text = String(value);
-      let hash = 0;
-      for (let at = 0; at < text.length; at++) hash = mix(hash + text.charCodeAt(at));
-      return hash;
-    }
+    case 'boolean':
+      return hashOfSequence(String(value));
     default:
       return null;
   }
 }
 
+export function hashOfSequence(text: string): number {
+  let hash = 0;
+  for (let at = 0; at < text.length; at++) hash = mix(hash + text.charCodeAt(at));
+  return hash;
+}
+
 /** Hashes a string regardless of character order, because the string may be a list that was joined in any order. */
-function hashOfCharacters(text: string): number {
+export function hashOfCharacters(text: string): number {
   let hash = 1;
   for (let at = 0; at < text.length; at++) hash = (hash + mix(text.charCodeAt(at))) | 0;
   return hash;
 }
 
 /** Spreads the bits of an integer, with the constants of MurmurHash3's finalizer. */
-function mix(input: number): number {
+export function mix(input: number): number {
   const first = Math.imul(input ^ (input >>> 16), 0x85ebca6b);
   const second = Math.imul(first ^ (first >>> 13), 0xc2b2ae35);
   return second ^ (second >>> 16);

@@ -2,15 +2,15 @@
 
 import { createHash } from 'node:crypto';
 import { messageOf } from '../../common/message-of.ts';
+import { withoutIdentitySuffix } from '../../machine/object-identity.ts';
 import type { Clock } from '../../replica/index.ts';
 import type { Formats } from '../formats.ts';
 import type { StateHash } from '../machine/internal-commands.ts';
-import { bytesOf, encodingErrorOf, type Text } from '../machine/text.ts';
 import type { Warnings } from '../warnings.ts';
-import { type Fingerprint, fingerprintOf, fingerprintOfSnapshot } from './fingerprint.ts';
+import { fingerprintOfSnapshot } from './fingerprint.ts';
 
 /** The maximum size of a state that is hashed. Hashing a larger state would block the node for too long. */
-const maxComparedBytes = 4 * 1024 * 1024;
+export const maxComparedBytes: number = 4 * 1024 * 1024;
 
 /**
  * States above this size are decoded and fingerprinted only after the nodes' hashes have differed, because
@@ -26,8 +26,27 @@ const comparisonIntervalMs = 5000;
 
 const hashLength = 16;
 
-/** How many of the latest command results the nodes compare. The number must be the same on all nodes. */
-const comparedResults = 8;
+/**
+ * Reads the parts of a snapshot.
+ *
+ * @param onSize receives the size so far
+ * @throws Error if the snapshot exceeds `maxComparedBytes`
+ */
+export function comparedParts(
+  source: Iterable<Uint8Array>,
+  onSize: (bytes: number) => void = () => {},
+): Uint8Array[] {
+  const parts: Uint8Array[] = [];
+  let bytes = 0;
+  for (const part of source) {
+    bytes += part.length;
+    onSize(bytes);
+    if (bytes > maxComparedBytes) throw new Error('the state is larger than 4 MiB');
+    // Copy the part, because the source may reuse its buffer.
+    parts.push(Buffer.from(part));
+  }
+  return parts;
+}
 
 export interface StateHasherOptions {
   /**
@@ -43,10 +62,6 @@ export interface StateHasherOptions {
 
 export class StateHasher {
   readonly #options: StateHasherOptions;
-  /** The latest command results, oldest first. A result is null if it is unknown because a snapshot was restored. */
-  #results: (Text | null)[] = [];
-  /** Whether the next result is the first after a comparison. */
-  #startsWindow = false;
   /** Whether a snapshot restore may have changed the representation of the state: see `StateHash.isRestored`. */
   isRestored = false;
   #mayHashAtMs = 0;
@@ -70,29 +85,8 @@ export class StateHasher {
     return comparisonIntervalMs * Math.max(1, this.#stateBytes / maxComparedBytes) ** 2;
   }
 
-  /**
-   * Starts a new window of command results: those collected so far are discarded when the next result arrives. This
-   * lets a node that restored a snapshot, and so lacks the earlier results, compare results again.
-   */
-  onComparison(): void {
-    this.#startsWindow = true;
-  }
-
-  recordResult(result: Text): void {
-    if (this.#startsWindow) this.#results = [];
-    this.#startsWindow = false;
-    if (this.#results.push(result) > comparedResults) this.#results.shift();
-  }
-
   recordSize(bytes: number): void {
     this.#stateBytes = bytes;
-  }
-
-  onRestored(bytes: number): void {
-    this.#results = Array(comparedResults).fill(null);
-    this.#startsWindow = false;
-    this.isRestored = true;
-    this.recordSize(bytes);
   }
 
   /**
@@ -108,7 +102,7 @@ export class StateHasher {
       warnings.clear('RAFTWRIGHT_COMPARISON_SKIPPED');
       return hash;
     } catch (error) {
-      const message = `skipped the state comparison with other nodes: ${messageOf(error)}`;
+      const message = `skipped the state comparison with other nodes: ${messageOf(error)}. Command results are still compared`;
       warnings.raise('RAFTWRIGHT_COMPARISON_SKIPPED', message);
       return null;
     } finally {
@@ -119,44 +113,21 @@ export class StateHasher {
 
   #compute(isFollowUp: boolean): StateHash {
     const { machine, formats, version } = this.#options;
+    const parts = comparedParts(machine.snapshotParts(), (bytes) => {
+      this.#stateBytes = Math.max(this.#stateBytes, bytes);
+    });
+    this.#stateBytes = parts.reduce((bytes, { length }) => bytes + length, 0);
     const hash = createHash('sha256');
-    const parts: Uint8Array[] = [];
-    this.#stateBytes = 0;
-    for (const part of machine.snapshotParts()) {
-      this.#stateBytes += part.length;
-      if (this.#stateBytes > maxComparedBytes) {
-        throw new Error(
-          'the state is larger than 4 MiB. If it will stay that large, set compareStates: false',
-        );
-      }
-      hash.update(part);
-      parts.push(part);
-    }
+    for (const part of parts) hash.update(withoutIdentitySuffix(part));
     const isDecoded = isFollowUp || this.#stateBytes <= maxRoutinelyDecodedBytes;
     const snapshot = isDecoded ? formats.snapshot.decode(Buffer.concat(parts.slice(1))) : null;
     return {
       version,
       hash: hash.digest('hex').slice(0, hashLength),
       state: isDecoded ? fingerprintOfSnapshot(snapshot) : null,
-      results: this.#fingerprintOfResults(),
+      results: null,
       // A restore cannot change the representation of a state that is just a number.
       isRestored: this.isRestored && typeof snapshot !== 'number',
     };
-  }
-
-  #fingerprintOfResults(): Fingerprint | null {
-    const { result: format } = this.#options.formats;
-    const isComparable = (text: Text | null): text is Text =>
-      text !== null &&
-      encodingErrorOf(text) === null &&
-      text.length <= maxComparedBytes / comparedResults;
-    const results = this.#results;
-    if (!results.every(isComparable)) return null;
-    try {
-      return fingerprintOf(results.map((text) => format.decode(bytesOf(text))));
-    } catch {
-      // Ignore a result that cannot be decoded. The client that sent the command has already received the error.
-      return null;
-    }
   }
 }

@@ -10,6 +10,9 @@
 import { isDeepStrictEqual } from 'node:util';
 import { messageOf } from '../../common/message-of.ts';
 import type { StateMachine } from '../../machine/machine.ts';
+import { withoutIdentitySuffix } from '../../machine/object-identity.ts';
+import type { RestoreCheck } from '../divergence/restore-check.ts';
+import { plainError } from '../errors.ts';
 import type { Format } from '../formats.ts';
 import type { CommonOptions } from '../node-options.ts';
 import type { Warnings } from '../warnings.ts';
@@ -29,6 +32,7 @@ export interface InitialStateOptions {
   /** The encoded snapshot of the machine when it was created. */
   readonly firstSnapshot: Uint8Array;
   readonly warnings: Warnings;
+  readonly restoreCheck: RestoreCheck | null;
 }
 
 /** The initial state that a node has recorded, in base64, and the version of its machine. */
@@ -43,7 +47,8 @@ export class InitialState {
   readonly #options: InitialStateOptions;
   /** Whether the machine was restored from a record that an earlier program may have written. */
   #isMigrated = false;
-  #isAbandoned = false;
+  /** Why the machine cannot replay the log from the record; null if it can. */
+  #failure: string | null = null;
 
   constructor(options: InitialStateOptions) {
     const { machine, firstSnapshot, node } = options;
@@ -68,10 +73,12 @@ export class InitialState {
 
   /** Brings a new machine to the recorded state. Returns false if the machine keeps its own initial state instead. */
   restore({ state, version }: InitialRecord): boolean {
-    const { machine, node, format, firstSnapshot, warnings } = this.#options;
-    if (this.#isAbandoned || machine.files !== undefined) return false;
-    if (Buffer.from(state, 'base64').equals(firstSnapshot)) return true;
-    const recorded = (): unknown => format.decode(Buffer.from(state, 'base64'));
+    const { machine, node, format, firstSnapshot, warnings, restoreCheck } = this.#options;
+    if (this.#failure !== null || machine.files !== undefined) return false;
+    const bytes = Buffer.from(state, 'base64');
+    if (bytes.equals(firstSnapshot) || bytes.equals(withoutIdentitySuffix(firstSnapshot)))
+      return true;
+    const recorded = (): unknown => format.decode(Buffer.from(bytes));
     const own = (): unknown => format.decode(Buffer.from(firstSnapshot));
     let restored: unknown;
     try {
@@ -83,6 +90,7 @@ export class InitialState {
       this.#abandon(messageOf(error));
       return false;
     }
+    restoreCheck?.onRestored(bytes);
     // Only `machineVersion` shows that the program is unchanged. Any other program may migrate the recorded state.
     this.#isMigrated = version !== node.machineVersion;
     if (version === (node.machineVersion ?? 0) || !isDeepStrictEqual(restored, own())) {
@@ -97,22 +105,29 @@ export class InitialState {
 
   /**
    * Called when replaying the log has failed. Returns whether to replay it once more, from the machine's own initial
-   * state. Earlier releases replayed from there, so the log and the program may depend on that state.
+   * state. Earlier releases replayed from there, so the log may depend on that state: see `requireRecord`.
    */
   retriesWithoutRecord(reason: string): boolean {
-    if (!this.#isMigrated || this.#isAbandoned) return false;
+    if (!this.#isMigrated || this.#failure !== null) return false;
     this.#abandon(reason);
     return true;
   }
 
   #abandon(reason: string): void {
-    const { warnings } = this.#options;
-    this.#isAbandoned = true;
-    warnings.clear('RAFTWRIGHT_MACHINE_RESET');
-    warnings.raise(
-      'RAFTWRIGHT_INITIAL_STATE_IGNORED',
-      "this machine cannot replay the log from the cluster's initial state, so it starts from its own. If the two " +
-        `have different values, earlier commands now have a different effect: see ${page}. The cause: ${reason}`,
+    this.#failure = reason;
+    this.#options.warnings.clear('RAFTWRIGHT_MACHINE_RESET');
+  }
+
+  /**
+   * Called after a replay that has reached none of the states that the log records.
+   *
+   * @throws Error if the replay did not begin with the recorded state, so that commands may have had another effect
+   */
+  requireRecord(): void {
+    if (this.#failure === null) return;
+    throw plainError(
+      `this machine cannot replay the log from the cluster's initial state: ${this.#failure.split('\n')[0]}. ` +
+        `Make restore accept the initial state of the first program. The node's stored data is intact. See ${page}`,
     );
   }
 }

@@ -2,11 +2,13 @@
  * Internal commands are log entries in which nodes report on their state machines. They share the log with client
  * commands, so all nodes see them in the same order, including nodes that were down.
  *
- * Version 0.5.0 stops at an unknown kind of internal command, but ignores unknown fields.
+ * Released versions stop at an unknown kind of internal command, but ignore a state report for index 0, and unknown
+ * fields. So the kinds that they lack are stored as the field `wrapped` of such a report.
  */
 
 import { check, count, object } from '../../raft/parsing/fields.ts';
 import type { Fingerprint } from '../divergence/fingerprint.ts';
+import { maxDigestFields, type ResultDigest } from '../divergence/result-digest.ts';
 import type { Text } from './text.ts';
 
 export type InternalCommand =
@@ -21,7 +23,16 @@ export type InternalCommand =
   /** The voters must compare their states as of this entry. */
   | { readonly kind: 'compare'; readonly voters: readonly string[] }
   /** Reports a node's state hash for the comparison that started at log index `index`. */
-  | ({ readonly kind: 'state'; readonly node: string; readonly index: number } & StateHash);
+  | ({ readonly kind: 'state'; readonly node: string; readonly index: number } & StateHash)
+  /** The voters must compare the results of the commands since the previous such entry. */
+  | { readonly kind: 'compareResults'; readonly voters: readonly string[] }
+  /** Reports a node's results for the `compareResults` entry at log index `index`. Null if it lacks some of them. */
+  | {
+      readonly kind: 'results';
+      readonly node: string;
+      readonly index: number;
+      readonly digest: ResultDigest | null;
+    };
 
 /** The hashes of a node's state machine, which are compared with those of other nodes to detect divergence. */
 export interface StateHash {
@@ -29,10 +40,9 @@ export interface StateHash {
   readonly version: number;
   /** The hash of the encoded sessions and snapshot. */
   readonly hash: string;
-  /**
-   * The fingerprints of the snapshot and of the latest results. Null if unknown, as on nodes that run raftwright 0.5.0.
-   */
+  /** The fingerprint of the snapshot. Null if it is unknown. */
   readonly state: Fingerprint | null;
+  /** Set only in stored logs: see stored-results.ts. */
   readonly results: Fingerprint | null;
   /**
    * Whether the node has restored a snapshot since all voters last had identical snapshot bytes. A restore may change
@@ -41,8 +51,11 @@ export interface StateHash {
   readonly isRestored: boolean;
 }
 
+const ignoredReport = { kind: 'state', node: '-', version: 0, index: 0, hash: '0' };
+
 export function encodeInternalCommand(command: InternalCommand): Text {
-  return `n${JSON.stringify(command)}` as Text;
+  const isWrapped = command.kind === 'compareResults' || command.kind === 'results';
+  return `n${JSON.stringify(isWrapped ? { ...ignoredReport, wrapped: command } : command)}` as Text;
 }
 
 export function isInternalCommand(text: Text): boolean {
@@ -51,13 +64,19 @@ export function isInternalCommand(text: Text): boolean {
 
 /** @throws Error when the command is not valid */
 export function parseInternalCommand(text: Text): InternalCommand {
-  const fields = object(JSON.parse(text.slice(1)), 'an internal command');
+  const outer = object(JSON.parse(text.slice(1)), 'an internal command');
+  const fields = object(outer['wrapped'] ?? outer, 'a wrapped command');
   const { kind, node, voters, hash, initialState = null, state = null, results = null } = fields;
-  if (kind === 'compare') {
+  if (kind === 'compare' || kind === 'compareResults') {
     check(Array.isArray(voters) && voters.every(isName), 'voters must be an array of node names');
     return { kind, voters };
   }
   check(isName(node), 'node must be a node name');
+  if (kind === 'results') {
+    const { digest } = fields;
+    check(isDigest(digest), 'digest must be an array of integer triples');
+    return { kind, node, index: count(fields, 'index'), digest };
+  }
   const version = count(fields, 'version');
   if (kind === 'version') {
     check(
@@ -73,10 +92,17 @@ export function parseInternalCommand(text: Text): InternalCommand {
   return { kind, node, version, index: count(fields, 'index'), hash, state, results, isRestored };
 }
 
+function isIntegers(value: unknown, length: number): boolean {
+  return Array.isArray(value) && value.length === length && value.every(Number.isInteger);
+}
+
 function isFingerprint(value: unknown): value is Fingerprint | null {
-  return (
-    value === null || (Array.isArray(value) && value.length === 2 && value.every(Number.isInteger))
-  );
+  return value === null || isIntegers(value, 2);
+}
+
+function isDigest(value: unknown): value is ResultDigest | null {
+  if (!Array.isArray(value)) return value === null;
+  return value.length <= maxDigestFields && value.every((field) => isIntegers(field, 3));
 }
 
 export function isName(value: unknown): value is string {

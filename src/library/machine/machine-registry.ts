@@ -63,6 +63,9 @@ export function withInternalCommand(
       };
     case 'compare':
       return { ...registry, comparison: { index, voters: internal.voters, states: new Map() } };
+    case 'compareResults':
+    case 'results':
+      return registry;
     case 'state': {
       const { comparison } = registry;
       const { node, version, hash, state, results, isRestored } = internal;

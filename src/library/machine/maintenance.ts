@@ -1,19 +1,17 @@
 /**
- * A node's background tasks for its state machine. The node reports its machine version, and its state hash for the
- * latest comparison. The leader also starts comparisons, or transfers leadership if its own state is wrong. Each task
- * is retried until its result appears in the log.
+ * A node's background tasks for its state machine. The node reports its machine version, and its results and state hash
+ * for the latest comparisons. The leader also starts comparisons. Each task is retried until it appears in the log.
  */
 
-import type { NodeId, RaftStatus } from '../../raft/index.ts';
 import type { Cancel, Clock, Replica } from '../../replica/index.ts';
-import { differsFromMajority } from '../divergence/divergence-verdict.ts';
-import type { StateCheck } from '../divergence/state-check.ts';
+import type { MachineChecks } from '../divergence/machine-checks.ts';
 import { encodeInternalCommand, type InternalCommand } from './internal-commands.ts';
 import type { RegistryMachine } from './registry-machine.ts';
+import type { SnapshotGate } from './snapshot-gate.ts';
 import type { Text } from './text.ts';
 import type { QueryRequest } from './text-machine.ts';
 
-/** How often to check for tasks, in milliseconds. */
+/** How often to check for tasks, and so to compare results, in milliseconds. */
 const intervalMs = 1000;
 
 /** The poll interval until the node has registered its version. It is short because commands may be waiting. */
@@ -32,7 +30,8 @@ export interface MaintenanceOptions<Query> {
   readonly machine: RegistryMachine<Query>;
   /** The version of this node's machine; 0 for none. */
   readonly version: number;
-  readonly check: StateCheck;
+  readonly checks: MachineChecks;
+  readonly snapshots: Pick<SnapshotGate, 'isOpen' | 'successorIn'>;
   readonly clock: Clock;
 }
 
@@ -47,13 +46,16 @@ export class Maintenance<Query> {
    */
   #lastSubmittedIndex = 0;
   #comparedAtMs: number;
+  #comparedResultsAtMs: number;
   #graceEndMs: number | null = null;
   /** Whether this node has requested a snapshot of a state that began as its machine's own initial state. */
   #hasEarlySnapshot = false;
+  #isSnapshotWanted = false;
 
   constructor(options: MaintenanceOptions<Query>) {
     this.#options = options;
     this.#comparedAtMs = options.clock.now();
+    this.#comparedResultsAtMs = this.#comparedAtMs;
   }
 
   /** Starts the tasks once the replica is running. Does nothing if the node has already been stopped. */
@@ -109,17 +111,21 @@ export class Maintenance<Query> {
   }
 
   #poll(replica: AnyReplica<Query>): void {
+    const { machine, snapshots } = this.#options;
     if (this.#graceEndMs === null) this.#onCaughtUp(replica);
     // The other nodes have since recorded an initial state, which replaces the one in the snapshot.
-    if (this.#hasEarlySnapshot && !this.#options.machine.dependsOnProgram) {
+    if (this.#hasEarlySnapshot && !machine.dependsOnProgram) {
       this.#hasEarlySnapshot = false;
+      this.#isSnapshotWanted = true;
+    }
+    if (this.#isSnapshotWanted && snapshots.isOpen) {
+      this.#isSnapshotWanted = false;
       replica.snapshotSoon();
     }
-    const { leader, membership, appliedIndex } = replica.status();
-    // A diverged leader must step down, because its state machine computes the command results for all clients.
-    if (leader === this.#options.id && this.#options.check.wrongState !== null) {
-      void replica.transferLeadership(this.#successor(replica.status()));
-    }
+    const status = replica.status();
+    const { leader, membership, appliedIndex } = status;
+    const successor = snapshots.successorIn(status);
+    if (successor !== null) void replica.transferLeadership(successor);
     if (appliedIndex < this.#lastSubmittedIndex) return;
     const internal = leader === null ? null : this.#nextInternalCommand(leader, membership.voters);
     if (internal === null) return;
@@ -131,47 +137,33 @@ export class Maintenance<Query> {
   }
 
   #onCaughtUp(replica: AnyReplica<Query>): void {
-    const { machine, check, clock } = this.#options;
+    const { machine, checks, clock } = this.#options;
     this.#graceEndMs = clock.now() + graceTimeouts * replica.patienceMs();
     // A snapshot keeps a later program from replaying the log from another initial state. It would also make a wrong
     // replay permanent, so the state must not contradict the hashes in the log.
     const logged = [...(machine.registry.comparison?.states.values() ?? [])];
     const isPlausible =
-      logged.length === 0 || logged.some(({ hash }) => hash === check.localHash?.hash);
+      logged.length === 0 || logged.some(({ hash }) => hash === checks.states.localHash?.hash);
     this.#hasEarlySnapshot = machine.dependsOnProgram && isPlausible;
-    if (this.#hasEarlySnapshot) replica.snapshotSoon();
-  }
-
-  /** Returns the leadership transfer target: the most up-to-date voter that is not known to have diverged. */
-  #successor({ peers, membership }: RaftStatus): NodeId | null {
-    const { comparison } = this.#options.machine.registry;
-    const candidates = peers.filter(({ peer }) => {
-      const state = comparison?.states.get(peer);
-      return (
-        membership.voters.includes(peer) &&
-        !(comparison && state && differsFromMajority(comparison, state))
-      );
-    });
-    candidates.sort(
-      (a, b) => b.matchIndex - a.matchIndex || a.ticksSinceContact - b.ticksSinceContact,
-    );
-    return (candidates.find(({ isBehind }) => !isBehind) ?? candidates[0])?.peer ?? null;
+    this.#isSnapshotWanted = this.#hasEarlySnapshot;
   }
 
   /** Returns the next internal command that this node must submit, or null. */
   #nextInternalCommand(leader: string, voters: readonly string[]): InternalCommand | null {
-    const { id, machine, version, check, clock } = this.#options;
+    const { id, machine, version, checks, clock } = this.#options;
     const { comparison } = machine.registry;
     if (this.#mustReportVersion()) {
       return { kind: 'version', node: id, version, initialState: machine.missingInitialState };
     }
-    if (comparison !== null && check.localHash !== null) {
-      const { index, voters, states } = comparison;
-      const isDue = voters.includes(id) && !states.has(id);
-      if (isDue) return { kind: 'state', node: id, index, ...check.localHash };
-    }
+    const { results, states } = checks;
+    const report = results?.missingReport ?? (comparison && states.missingReport(comparison));
+    if (report !== null || leader !== id) return report;
     const nowMs = clock.now();
-    if (leader !== id || !check.isDueAfter(nowMs - this.#comparedAtMs)) return null;
+    if (nowMs - this.#comparedResultsAtMs >= intervalMs && results?.isDue(voters)) {
+      this.#comparedResultsAtMs = nowMs;
+      return { kind: 'compareResults', voters };
+    }
+    if (!states.isDueAfter(nowMs - this.#comparedAtMs)) return null;
     this.#comparedAtMs = nowMs;
     return { kind: 'compare', voters };
   }

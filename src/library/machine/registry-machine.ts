@@ -1,6 +1,6 @@
 /**
  * Wraps the session machine, and maintains the machine registry from the applied entries. It rejects commands and
- * snapshots of a newer machine version, and drives the state comparisons.
+ * snapshots of a newer machine version, and drives the checks of the user's machine.
  */
 
 import type { Assembler, MachineFiles, StateMachine } from '../../machine/machine.ts';
@@ -11,7 +11,7 @@ import {
   snapshotPartsAfter,
 } from '../../machine/snapshot-parts.ts';
 import type { Entry } from '../../raft/index.ts';
-import type { StateCheck } from '../divergence/state-check.ts';
+import type { MachineChecks } from '../divergence/machine-checks.ts';
 import { plainError } from '../errors.ts';
 import type { Format } from '../formats.ts';
 import type { InitialRecord, InitialState } from './initial-state.ts';
@@ -27,7 +27,12 @@ import {
   withCommand,
   withInternalCommand,
 } from './machine-registry.ts';
-import { decodeRegistry, encodeRegistry, hasCompleteRegistry } from './registry-snapshot.ts';
+import {
+  decodeRegistry,
+  encodeRegistry,
+  hasCompleteRegistry,
+  type RegistrySnapshot,
+} from './registry-snapshot.ts';
 import { bytesOf, type Text, versionOf } from './text.ts';
 import type { QueryRequest } from './text-machine.ts';
 
@@ -37,7 +42,9 @@ export interface RegistryMachineOptions<Query> {
   /** The version of the machine; 0 for none. */
   readonly version: number;
   readonly initialState: InitialState;
-  readonly check: StateCheck;
+  readonly checks: MachineChecks;
+  /** The owner's `life` in the sessions of this incarnation. The replay ends when it opens one. */
+  readonly life?: number;
   /** Called after an internal command is applied, because this node may have to respond to it. */
   readonly onInternalCommand?: () => void;
 }
@@ -53,6 +60,9 @@ export class RegistryMachine<Query>
   #isInitialized = false;
   /** Whether the state derives from a snapshot or the recorded initial state, and not from the machine's own. */
   #hasStoredOrigin = false;
+  /** The machine version of the latest snapshot. The owner sets it when it has taken one. */
+  snapshotVersion = 0;
+  #isReplayOver = false;
   /** Stays true if `apply` has thrown. */
   isApplying = false;
   readonly #initialRecords = new Map<string, InitialRecord>();
@@ -117,7 +127,7 @@ export class RegistryMachine<Query>
     for (const entry of entries) {
       if (entry.kind === 'command') this.#checkVersion(versionIn(entry.command), 'commands');
     }
-    this.#options.check.recordStoredEntries(entries);
+    this.#options.checks.states.recordStoredEntries(entries);
   }
 
   /**
@@ -140,7 +150,7 @@ export class RegistryMachine<Query>
     this.#checkVersion(versionIn(command), 'commands');
     this.isApplying = true;
     const index = this.appliedIndex;
-    const { id, machine, check } = this.#options;
+    const { id, life, machine, checks } = this.#options;
     const internal = internalCommandIn(command);
     if (this.#isUninitialized && command.kind === 'command' && internal === null) {
       // The first client command has arrived before a majority agreed on the initial state. Fall back to the state that
@@ -151,13 +161,31 @@ export class RegistryMachine<Query>
     if (internal !== null) this.#applyInternal(internal, index);
     else if (command.kind === 'command') {
       this.#registry = withCommand(this.#registry, command.command, index);
-      if (result.kind === 'applied') check.recordResult(result.result);
-    } else if (!this.#registry.isNew) check.onNodeRestart();
+      if (result.kind === 'applied') checks.recordResult(result.result, index);
+    } else if (!this.#registry.isNew) checks.states.onNodeRestart();
     this.isApplying = false;
+    if (command.kind === 'openSession' && command.owner.node === id && command.owner.life === life)
+      this.endReplay();
     return result;
   }
 
+  /** Whether the machine has applied and checked everything that was committed before the node started. */
+  get isReplayOver(): boolean {
+    return this.#isReplayOver;
+  }
+
+  /** @throws Error if the replayed state is not, or may not be, the one that the cluster had */
+  endReplay(): void {
+    if (this.#isReplayOver) return;
+    const { initialState, checks } = this.#options;
+    if (!this.#hasStoredOrigin && !checks.states.hasMatchedLog) initialState.requireRecord();
+    checks.verifyRestore();
+    this.#isReplayOver = true;
+  }
+
+  /** @throws Error see `endReplay` */
   query(query: QueryRequest<Query>): LoggedResult {
+    this.endReplay();
     return this.#options.machine.query(query);
   }
 
@@ -166,41 +194,47 @@ export class RegistryMachine<Query>
   }
 
   snapshotParts(): OpenParts {
-    const { version, machine, check } = this.#options;
-    // A snapshot would make a wrong state permanent, and could be sent to other nodes.
-    if (check.wrongState) throw new Error("this node's state is wrong");
-    return snapshotPartsAfter(encodeRegistry({ version, registry: this.#registry }), machine);
+    const { version, machine, checks } = this.#options;
+    const header = encodeRegistry({ version, registry: this.#registry, checks: checks.save() });
+    return snapshotPartsAfter(header, machine);
   }
 
   /** @throws Error when a newer machine version has written the snapshot */
   restore(snapshot: Uint8Array): void {
-    const { version, registry, machine } = decodeRegistry(snapshot);
-    this.#checkVersion(version, 'a snapshot');
-    this.#options.machine.restore(machine);
-    this.#onRestored(registry, snapshot.length);
+    const header = decodeRegistry(snapshot);
+    this.#checkVersion(header.version, 'a snapshot');
+    this.#options.machine.restore(header.machine);
+    this.#onRestored(header, snapshot.length);
   }
 
   /** @throws Error when a newer machine version has written the snapshot */
   restoreParts(bytes: number): Assembler<Uint8Array, void> {
     return headerAssembler(bytes, (known, isAll) => {
       if (!isAll && !hasCompleteRegistry(known)) return null;
-      const { version, registry, machine } = decodeRegistry(known);
-      this.#checkVersion(version, 'a snapshot');
-      this.#onRestored(registry, bytes);
-      const machineBytes = bytes - known.length + machine.length;
-      return { rest: machine, assembler: restoreAssembler(this.#options.machine, machineBytes) };
+      const { machine: rest, ...header } = decodeRegistry(known);
+      this.#checkVersion(header.version, 'a snapshot');
+      const restoring = restoreAssembler(this.#options.machine, bytes - known.length + rest.length);
+      const finish = (): void => {
+        restoring.finish();
+        this.#onRestored(header, bytes);
+      };
+      return { rest, assembler: { add: (part) => restoring.add(part), finish } };
     });
   }
 
-  #onRestored(registry: MachineRegistry, snapshotBytes: number): void {
+  #onRestored({ version, registry, checks: saved }: RegistrySnapshot, bytes: number): void {
+    const { checks } = this.#options;
     this.#registry = registry;
+    this.snapshotVersion = version;
     this.#isInitialized = true;
     this.#hasStoredOrigin = true;
-    this.#options.check.onRestored(snapshotBytes);
+    checks.restore(saved, bytes);
+    if (this.#isReplayOver) checks.verifyRestore();
   }
 
   #applyInternal(internal: InternalCommand, index: number): void {
-    const { initialState, check, onInternalCommand } = this.#options;
+    const { initialState, checks, onInternalCommand } = this.#options;
+    const { states, results } = checks;
     const before = this.#registry.comparison;
     this.#registry = withInternalCommand(this.#registry, internal, index);
     const { comparison } = this.#registry;
@@ -214,22 +248,32 @@ export class RegistryMachine<Query>
         this.#initialize(initialState.majorityOf([...this.#initialRecords.values()]));
         break;
       case 'compare':
-        if (before !== null) check.evaluate(before, index, true);
-        check.begin(index, before);
+        if (before !== null) states.evaluate(before, index, true);
+        states.begin(index, before);
         break;
       case 'state':
-        if (comparison !== null) check.evaluate(comparison, index, false);
+        if (comparison !== null) states.evaluate(comparison, index, false);
+        break;
+      case 'compareResults':
+        results?.endWindow(index, internal.voters);
+        break;
+      case 'results':
+        results?.addReport(internal, states.isReplayed(index));
     }
     onInternalCommand?.();
   }
 
-  #checkVersion(version: number, what: string): void {
+  #checkVersion(version: number, what: 'a snapshot' | 'commands'): void {
     const { id, version: localVersion } = this.#options;
     if (version <= localVersion) return;
     const runs = localVersion === 0 ? 'a machine without a version' : `version ${localVersion}`;
+    const rollback =
+      what === 'a snapshot'
+        ? '. If other members still run the old version, you can replace the node instead'
+        : '';
     throw plainError(
       `the log has ${what} of machine version ${version}, but this node (${id}) runs ${runs}: ` +
-        'upgrade it. Its stored data is intact',
+        `upgrade it. Its stored data is intact${rollback}`,
     );
   }
 }

@@ -1,8 +1,9 @@
 /**
  * The format of a node's snapshots. They start with the machine registry: a magic string, a four-byte length, and the
- * registry as JSON. The machine's own snapshot follows. An empty registry is omitted, as in raftwright 0.1.0.
+ * registry as JSON. The machine's own snapshot follows. Snapshots of early releases may lack the registry.
  */
 
+import type { SavedChecks } from '../divergence/machine-checks.ts';
 import { emptyRegistry, type MachineRegistry } from './machine-registry.ts';
 
 /** The magic string, whose last digit is the format version. Snapshots without a registry begin with "sessions". */
@@ -12,15 +13,16 @@ export interface RegistrySnapshot {
   /** The version of the machine that has written the snapshot; 0 for none. */
   readonly version: number;
   readonly registry: MachineRegistry;
+  /** Unlike the registry, these differ between nodes if one has diverged. */
+  readonly checks: SavedChecks;
 }
 
 /** Encodes the prefix that precedes the machine's own snapshot. */
-export function encodeRegistry({ version, registry }: RegistrySnapshot): Uint8Array {
+export function encodeRegistry({ version, registry, checks }: RegistrySnapshot): Uint8Array {
   const { versions, usedVersion, isNew, comparison } = registry;
-  if (version === 0 && versions.size === 0 && comparison === null) return new Uint8Array(0);
   const compared = comparison && { ...comparison, states: [...comparison.states] };
   const fields = { version, versions: [...versions], usedVersion, isNew, comparison: compared };
-  const text = Buffer.from(JSON.stringify(fields));
+  const text = Buffer.from(JSON.stringify({ ...fields, checks }));
   const length = Buffer.alloc(4);
   length.writeUInt32BE(text.length);
   return Buffer.concat([magic, length, text]);
@@ -41,17 +43,18 @@ export function decodeRegistry(
 ): RegistrySnapshot & { readonly machine: Uint8Array } {
   const bytes = Buffer.from(data.buffer, data.byteOffset, data.byteLength);
   if (!bytes.subarray(0, magic.length).equals(magic)) {
-    return { version: 0, registry: { ...emptyRegistry, isNew: false }, machine: data };
+    return { version: 0, registry: { ...emptyRegistry, isNew: false }, checks: {}, machine: data };
   }
   const start = magic.length + 4;
   const end = start + bytes.readUInt32BE(magic.length);
-  // Snapshots written by raftwright 0.5.0 and older lack `isNew`.
+  // Snapshots written by raftwright 0.5.0 and older lack `isNew`, and those of 0.7.0 and older lack `checks`.
   const {
     version,
     versions,
     usedVersion,
     isNew = false,
     comparison,
+    checks = {},
   } = JSON.parse(bytes.subarray(start, end).toString());
   const compared = comparison && { ...comparison, states: new Map(comparison.states) };
   const registry = {
@@ -60,5 +63,5 @@ export function decodeRegistry(
     isNew,
     comparison: compared,
   };
-  return { version, registry, machine: data.subarray(end) };
+  return { version, registry, checks, machine: data.subarray(end) };
 }

@@ -8,6 +8,7 @@ import { isError } from '../../common/realm.ts';
 import { EncodedSnapshots } from '../../machine/encoded-snapshots.ts';
 import type { Assembler, MachineFiles, StateMachine } from '../../machine/machine.ts';
 import { OpenParts } from '../../machine/snapshot-parts.ts';
+import type { RestoreCheck } from '../divergence/restore-check.ts';
 import type { Formats } from '../formats.ts';
 import { isInternalCommand } from './internal-commands.ts';
 import { asText, bytesOf, errorText, previewText, type Text, versionOf } from './text.ts';
@@ -26,17 +27,24 @@ const emptyResult = asText(new Uint8Array(0));
 /** The result of an internal command. The user's machine never sees such commands. */
 export const internalResult: Text = 'n' as Text;
 
-/** If the machine has a version, `apply` also gets the version that a command was written for. */
-type Apply<Command, Result> = (command: Command, version?: number) => Result;
-
 /** A `TextMachine`, whatever the types of the user's machine are. */
 export type AnyTextMachine<Query> = StateMachine<Text, QueryRequest<Query>, Text, Uint8Array>;
+
+export interface TextMachineOptions<Command, Query, Result, Snapshot> {
+  readonly machine: StateMachine<Command, Query, Result, Snapshot>;
+  readonly formats: Formats<Command, Result, Snapshot>;
+  readonly hasVersion?: boolean;
+  readonly restoreCheck?: RestoreCheck | null;
+  /** Called after each command that has taken effect, except internal commands. */
+  readonly onApplied?: ((command: Text, result: Text) => void) | null;
+}
 
 export class TextMachine<Command, Query, Result, Snapshot> implements AnyTextMachine<Query> {
   readonly #machine: StateMachine<Command, Query, Result, Snapshot>;
   readonly #formats: Formats<Command, Result, Snapshot>;
   readonly #snapshots: EncodedSnapshots<Command, Query, Result, Snapshot>;
   readonly #hasVersion: boolean;
+  readonly #restoreCheck: RestoreCheck | null;
   /** The snapshots that backups may still be reading. A restore first closes them, because it discards their state. */
   #backups: OpenParts[] = [];
   readonly #onApplied: ((command: Text, result: Text) => void) | null;
@@ -44,13 +52,9 @@ export class TextMachine<Command, Query, Result, Snapshot> implements AnyTextMac
   readonly prepareQuery?: (request: QueryRequest<Query>) => Promise<void> | null;
   readonly files?: MachineFiles;
 
-  /** @param onApplied called after each command that has taken effect, except internal commands */
-  constructor(
-    machine: StateMachine<Command, Query, Result, Snapshot>,
-    formats: Formats<Command, Result, Snapshot>,
-    hasVersion: boolean,
-    onApplied: ((command: Text, result: Text) => void) | null = null,
-  ) {
+  constructor(options: TextMachineOptions<Command, Query, Result, Snapshot>) {
+    const { machine, formats, hasVersion = false, restoreCheck = null, onApplied = null } = options;
+    this.#restoreCheck = restoreCheck;
     this.#machine = machine;
     this.#formats = formats;
     this.#hasVersion = hasVersion;
@@ -111,8 +115,7 @@ export class TextMachine<Command, Query, Result, Snapshot> implements AnyTextMac
   }
 
   #execute(command: Command, version: number): Result {
-    const machine: { readonly apply: Apply<Command, Result> } = this.#machine;
-    return this.#hasVersion ? machine.apply(command, version) : machine.apply(command);
+    return this.#hasVersion ? this.#machine.apply(command, version) : this.#machine.apply(command);
   }
 
   /** Runs a query. An exception is passed to the caller and does not stop the node, because queries change no state. */
@@ -150,11 +153,24 @@ export class TextMachine<Command, Query, Result, Snapshot> implements AnyTextMac
 
   restore(snapshot: Uint8Array): void {
     for (const parts of this.#backups) parts.return();
+    const given = this.#restoreCheck?.wants(snapshot.length) ? Buffer.from(snapshot) : null;
     this.#snapshots.restore(snapshot);
+    this.#restoreCheck?.onRestored(given);
   }
 
   restoreParts(bytes: number): Assembler<Uint8Array, void> {
     for (const parts of this.#backups) parts.return();
-    return this.#snapshots.restoreParts(bytes);
+    const given: Buffer[] | null = this.#restoreCheck?.wants(bytes) ? [] : null;
+    const restoring = this.#snapshots.restoreParts(bytes);
+    return {
+      add(part) {
+        given?.push(Buffer.from(part));
+        restoring.add(part);
+      },
+      finish: () => {
+        restoring.finish();
+        this.#restoreCheck?.onRestored(given && Buffer.concat(given));
+      },
+    };
   }
 }

@@ -6,24 +6,24 @@ import { asNodeId, createRandom } from '../../raft/index.ts';
 import { type Clock, defaultClock } from '../../replica/clock.ts';
 import { Controls } from '../admin/controls.ts';
 import { Backups } from '../backup/backups.ts';
-import { type Formats, withDefaults } from '../formats.ts';
+import { RestoreCheck } from '../divergence/restore-check.ts';
+import { withDefaults } from '../formats.ts';
 import type { Host } from '../host.ts';
 import { createInstruments } from '../instruments.ts';
 import { InitialState } from '../machine/initial-state.ts';
 import { newMachine } from '../machine/new-machine.ts';
-import { bytesOf, encodingErrorOf, type Text } from '../machine/text.ts';
 import { TextMachine } from '../machine/text-machine.ts';
 import {
   type CommonOptions,
   clusterOf,
   defaultMaxCommandBytes,
-  type NodeObserver,
   type NodeOptions,
 } from '../node-options.ts';
 import { checkOptions } from '../option-checks.ts';
 import { RaftNode } from '../raft-node.ts';
 import { CorruptionReporter } from '../repair/corruption-reporter.ts';
 import { Warnings } from '../warnings.ts';
+import { CommandEvents } from './command-events.ts';
 import { NodeDirectory } from './node-directory.ts';
 import { NodeSupervisor } from './node-supervisor.ts';
 
@@ -40,14 +40,28 @@ export async function startNodeOn<Command, Query, Result, Snapshot>(
   if (path !== null) await checkNotInUse(host, path);
   const created = newMachine(options.machine, formats);
   const warnings = new Warnings((code, message) => host.warn(code, `node ${id}: ${message}`));
+  const format = formats.snapshot;
+  const restoreCheck =
+    options.compareStates === false
+      ? null
+      : new RestoreCheck({ machine: created.machine, createMachine: options.machine, format });
   const initialState = new InitialState({
     ...created,
     node: options,
-    format: formats.snapshot,
+    format,
     warnings,
+    restoreCheck,
   });
-  const onApplied = commandEvents(observer, formats, () => appliedIndexOf(supervisor));
-  const machine = new TextMachine(created.machine, formats, machineVersion > 0, onApplied);
+  const events = new CommandEvents(observer, formats);
+  const machine = new TextMachine({
+    machine: created.machine,
+    formats,
+    hasVersion: machineVersion > 0,
+    restoreCheck,
+    onApplied: observer.onCommand
+      ? (command, result) => events.onCommand(command, result, appliedIndexOf(supervisor))
+      : null,
+  });
   const reports = new CorruptionReporter(path ?? '', (event) => observer.onDamage?.(event));
   const instruments = createInstruments(options.metrics, clock, {
     hasDirectory: path !== null,
@@ -63,6 +77,8 @@ export async function startNodeOn<Command, Query, Result, Snapshot>(
     machine,
     formats,
     initialState,
+    restoreCheck,
+    onSnapshotRestored: (index) => events.onSnapshotRestored(index),
     warnings,
     directory,
     reports,
@@ -155,43 +171,3 @@ function createAdminServices<Query>(
 /** The index of the command that was applied last, or is being applied. */
 const appliedIndexOf = <Query>(supervisor: NodeSupervisor<Query>): number =>
   supervisor.incarnation?.registry.appliedIndex ?? 0;
-
-/**
- * Returns the callback to run after each command, or null if the observer has no `onCommand`.
- *
- * @param indexOf returns the index of that command in the log
- */
-function commandEvents<Command, Result>(
-  observer: NodeObserver<Command, Result>,
-  formats: Pick<Formats<Command, Result, unknown>, 'command' | 'result'>,
-  indexOf: () => number,
-): ((command: Text, result: Text) => void) | null {
-  if (observer.onCommand === undefined) return null;
-  let lastIndex = 0;
-  return (command, result) => {
-    // A node replays its log after repairing corrupt files. Skip the commands that were already reported.
-    if (indexOf() <= lastIndex) return;
-    lastIndex = indexOf();
-    // Give the observer freshly decoded copies, because the state machine may hold references to the original command
-    // and result.
-    observer.onCommand?.(
-      formats.command.decode(bytesOf(command)),
-      decodeResult(result, formats),
-      lastIndex,
-    );
-  };
-}
-
-/** Decodes a result. Returns undefined if encoding or decoding failed, which must not stop the node. */
-function decodeResult<Result>(
-  text: Text,
-  { result }: Pick<Formats<unknown, Result, unknown>, 'result'>,
-): Result {
-  const none = undefined as Result;
-  if (encodingErrorOf(text) !== null) return none;
-  try {
-    return result.decode(bytesOf(text));
-  } catch {
-    return none;
-  }
-}

@@ -29,7 +29,7 @@ export interface CurrentReplicaOptions {
    * Notified when this class itself rejects an operation or times it out, because no replica reports such operations.
    */
   readonly observer: Pick<Observer, 'onAnswered'>;
-  /** Whether the state machine is known to have diverged from the majority. Operations are then rejected. */
+  /** Whether the state is wrong or disputed. Operations then wait until the node stops, or `wake` is called. */
   readonly hasDiverged: () => boolean;
 }
 
@@ -57,7 +57,7 @@ export class CurrentReplica<Query> {
     this.#replica = replica;
     const { haltReason } = this.#lastStatus;
     if (haltReason !== null) replica.stop(haltReason);
-    this.#wake();
+    this.wake();
   }
 
   /**
@@ -75,10 +75,11 @@ export class CurrentReplica<Query> {
   stop(reason = 'a stop was requested'): void {
     this.#lastStatus = statusWithHalt(reason, this.#lastStatus);
     this.#replica?.stop(reason);
-    this.#wake();
+    this.wake();
   }
 
-  #wake(): void {
+  /** Lets the waiting operations try again. */
+  wake(): void {
     for (const wake of this.#waiting) wake();
   }
 
@@ -97,8 +98,7 @@ export class CurrentReplica<Query> {
     if (this.isLeaving) return end({ kind: 'refused', reason: 'stopped' });
     for (let usedMs = 0; ; usedMs = clock.now() - startMs) {
       const replica = this.#replica;
-      if (replica !== null) {
-        if (hasDiverged() && this.#lastStatus.haltReason === null) return end(unavailable);
+      if (replica !== null && !hasDiverged()) {
         const outcome = await replica.submit(
           operation,
           timeoutMs - usedMs,
@@ -106,8 +106,7 @@ export class CurrentReplica<Query> {
           limitMs - usedMs,
         );
         // Check again: while the query waited, the node may have applied entries that prove its state has diverged.
-        if (operation.kind === 'query' && outcome.kind === 'done' && hasDiverged())
-          return unavailable;
+        if (operation.kind === 'query' && outcome.kind === 'done' && hasDiverged()) continue;
         if (replica === this.#replica || !isStoppedOutcome(outcome)) return outcome;
         // Only the replica was stopped, not the node. Report a timeout, because the result will never arrive.
         if (outcome.kind === 'unknown') return end({ kind: 'unknown', reason: 'timedOut' });
@@ -119,7 +118,7 @@ export class CurrentReplica<Query> {
     }
   }
 
-  /** Resolves with false if the node neither gets a replica nor stops within this time. */
+  /** Resolves with false if `wake` is not called within this time. */
   #waitForReplica(ms: number): Promise<boolean> {
     return new Promise((resolve) => {
       const end = (isInTime: boolean): void => {

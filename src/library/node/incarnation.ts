@@ -10,10 +10,12 @@ import type { Connection } from '../../cluster/transport/index.ts';
 import { Shutdown } from '../../common/shutdown.ts';
 import { FileStore, type LogStore } from '../../persistence/index.ts';
 import { withLoadStep } from '../../persistence/with-load-methods.ts';
-import type { RaftView } from '../../raft/index.ts';
+import { randomIncarnation } from '../../raft/incarnation.ts';
+import { createRandom, type RaftView } from '../../raft/index.ts';
 import { type Clock, joinObservers, type Observer, type PeerMessage } from '../../replica/index.ts';
 import { initializedLog, isCampaignWithBackup } from '../backup/starting-state.ts';
-import { StateCheck } from '../divergence/state-check.ts';
+import { MachineChecks } from '../divergence/machine-checks.ts';
+import type { RestoreCheck } from '../divergence/restore-check.ts';
 import type { Formats } from '../formats.ts';
 import type { Host } from '../host.ts';
 import type { Instruments } from '../instruments.ts';
@@ -28,6 +30,7 @@ import {
 } from '../machine/logged-command.ts';
 import { Maintenance } from '../machine/maintenance.ts';
 import { RegistryMachine } from '../machine/registry-machine.ts';
+import { SnapshotGate } from '../machine/snapshot-gate.ts';
 import { type Text, textBytes } from '../machine/text.ts';
 import type { AnyTextMachine, QueryRequest } from '../machine/text-machine.ts';
 import { type CommonOptions, clusterOnNetwork, hasLeaseReads } from '../node-options.ts';
@@ -43,7 +46,7 @@ import {
 import { settingsWithin } from './message-sizes.ts';
 import type { NodeDirectory } from './node-directory.ts';
 import { createGuard } from './node-guard.ts';
-import { reportSnapshotFailure, reportSnapshotTaken } from './snapshot-failures.ts';
+import { isLogFull, reportSnapshotFailure, reportSnapshotTaken } from './snapshot-failures.ts';
 
 /** The components that all incarnations of a node share. */
 export interface SharedNodeParts<Query> {
@@ -52,6 +55,9 @@ export interface SharedNodeParts<Query> {
   readonly machine: AnyTextMachine<Query>;
   readonly formats: Formats<unknown, unknown, unknown>;
   readonly initialState: InitialState;
+  readonly restoreCheck: RestoreCheck | null;
+  /** Called when the machine's state has been replaced by a snapshot. */
+  readonly onSnapshotRestored: (index: number) => void;
   readonly warnings: Warnings;
   /** Null if the node keeps no files. */
   readonly directory: NodeDirectory | null;
@@ -72,13 +78,15 @@ export interface IncarnationOptions<Query> extends SharedNodeParts<Query> {
   readonly onHalted: (reason: string, cause?: unknown) => void;
   readonly onApproval: (approval: RepairApproval) => void;
   readonly onBackupObsolete: () => void;
+  /** Called when a majority has confirmed this node's disputed results. */
+  readonly onResolved: () => void;
   /** Called each time that the file monitor has polled the health of the node's files. */
   readonly onFilesChecked: () => void;
 }
 
 export class Incarnation<Query> {
   readonly registry: RegistryMachine<Query>;
-  readonly check: StateCheck;
+  readonly checks: MachineChecks;
   readonly maintenance: Maintenance<Query>;
   readonly versions: CommandVersions;
   /** `guard` and `monitor` are null for a node without a directory. */
@@ -88,42 +96,57 @@ export class Incarnation<Query> {
   /** Resolves when the replica has stopped. */
   readonly stopped: Promise<void>;
   readonly #options: IncarnationOptions<Query>;
+  readonly #snapshots: SnapshotGate;
   #core: RaftView | null = null;
   #store: ClosableLogStore | null = null;
   #onStopped = (): void => {};
 
   constructor(options: IncarnationOptions<Query>) {
-    const { host, node, formats, initialState, warnings, directory, instruments, clock } = options;
+    const { host, node, seed, initialState, warnings, directory, instruments, clock } = options;
     const { id, machineVersion: version = 0, compareStates = true, observer } = node;
     this.#options = options;
     this.stopped = new Promise((resolve) => {
       this.#onStopped = resolve;
     });
     const machine = withSessions(options.machine);
-    const check = new StateCheck({
+    const checks = new MachineChecks({
+      ...options,
       id,
       machine,
-      formats,
       version,
       compareStates,
-      clock,
-      warnings,
       onDiverged(divergence) {
         instruments.onDiverged();
         observer?.onDiverged?.(divergence);
       },
     });
     const onInternalCommand = (): void => this.maintenance.checkSoon();
-    this.check = check;
+    this.checks = checks;
     this.registry = new RegistryMachine({
       id,
       machine,
       version,
       initialState,
-      check,
+      checks,
+      life: randomIncarnation(createRandom(seed)),
       onInternalCommand,
     });
-    this.maintenance = new Maintenance({ id, machine: this.registry, version, check, clock });
+    const snapshots = new SnapshotGate({
+      version,
+      clusterVersion: () => this.versions.current,
+      machine: this.registry,
+      verdict: checks.verdict,
+      warnings,
+    });
+    this.#snapshots = snapshots;
+    this.maintenance = new Maintenance({
+      id,
+      machine: this.registry,
+      version,
+      checks,
+      snapshots,
+      clock,
+    });
     this.versions = new CommandVersions({
       version,
       machine: this.registry,
@@ -218,20 +241,24 @@ export class Incarnation<Query> {
 
   #hooks() {
     const { host, warnings } = this.#options;
-    const { versions, check } = this;
+    const { versions, checks } = this;
+    const snapshots = this.#snapshots;
     return {
       isInternal: isInternalCommand,
       beforeSend: (text: Text) => (isInternalCommand(text) ? text : versions.beforeSend(text)),
       beforeAppend(text: Text) {
         if (isInternalCommand(text)) return text;
-        return check.wrongState === null ? versions.beforeAppend(text) : null;
+        return checks.verdict.objection === null ? versions.beforeAppend(text) : null;
       },
       admits: (message: PeerMessage<unknown, unknown>) =>
-        this.#core === null || !isCampaignWithBackup(message, this.#core),
+        snapshots.admits(message) && !(this.#core && isCampaignWithBackup(message, this.#core)),
       beforeApply: (index: number) => {
         this.registry.appliedIndex = index;
       },
-      mayLead: () => check.wrongState === null,
+      mayLead: () => checks.verdict.objection === null && !snapshots.isAheadOfCluster,
+      wantsSnapshot: () =>
+        snapshots.isOpen ||
+        (this.#core !== null && isLogFull(this.#core, host.minSnapshotInterval)),
       onSnapshotError: (error: unknown) => {
         if (this.#core === null) throw error;
         reportSnapshotFailure(error, this.#core, host.minSnapshotInterval, warnings);
@@ -247,8 +274,10 @@ export class Incarnation<Query> {
       onRoleChange: () => this.maintenance.checkSoon(),
       onSnapshotTaken: (bytes) => {
         reportSnapshotTaken(bytes, this.#options.formats.snapshot, this.#options.warnings);
-        this.check.hasher.recordSize(bytes);
+        this.checks.states.hasher.recordSize(bytes);
+        this.registry.snapshotVersion = this.#options.node.machineVersion ?? 0;
       },
+      onSnapshotRestored: this.#options.onSnapshotRestored,
       onHalted: (reason, _, cause) => this.#options.onHalted(reason, cause),
     };
   }

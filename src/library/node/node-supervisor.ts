@@ -121,9 +121,9 @@ export class NodeSupervisor<Query> {
     );
   }
 
-  /** The error message if this node's state machine has diverged; otherwise null. See `StateCheck`. */
+  /** Why this node's state is wrong or disputed; null if it is neither. */
   get wrongState(): string | null {
-    return this.incarnation?.check.wrongState ?? null;
+    return this.incarnation?.checks.verdict.objection ?? null;
   }
 
   /** The library's additional readiness checks. Each value is the reason for failure, or null if the check passes. */
@@ -194,6 +194,7 @@ export class NodeSupervisor<Query> {
       seed: seed + count,
       backup: isMember ? null : (node.backup ?? null),
       onBackupObsolete: () => this.#restartWithoutBackup(),
+      onResolved: () => this.replica.wake(),
       observer: this.#observer(),
       onHalted: (reason, cause) => this.#onHalted(incarnation, reason, cause),
       onApproval: (approval) => this.#retire({ kind: 'setAside', approval }),
@@ -232,12 +233,13 @@ export class NodeSupervisor<Query> {
 
   /**
    * Combines the metrics observer and the application's observer for a replica. Each operation is reported only once,
-   * and a halted replica is reported only if the whole node stops.
+   * and a halted replica is reported only if the whole node stops. `CommandEvents` reports restored snapshots.
    */
   #observer(): Observer {
     const { node, instruments } = this.#options;
     const {
       onHalted: _,
+      onSnapshotRestored: __,
       onAnswered,
       ...rest
     } = joinObservers(instruments.observer, node.observer ?? {}, {

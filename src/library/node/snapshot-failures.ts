@@ -8,29 +8,45 @@ import type { Warnings } from '../warnings.ts';
 
 export type SnapshotInterval = Pick<Settings, 'snapshotEntries' | 'snapshotBytes'>;
 
-/** The maximum log size while snapshots fail, as a multiple of the snapshot interval. The log is held in memory. */
+/** The maximum log size while snapshots fail or are postponed, as a multiple of the snapshot interval. The log is held in memory. */
 const maxIntervals = 4;
+
+/** @param minInterval the limit is a multiple of this or the configured snapshot interval, whichever is larger */
+export function logLimitOf(
+  settings: SnapshotInterval,
+  minInterval: SnapshotInterval,
+): { readonly maxEntries: number; readonly maxBytes: number } {
+  return {
+    maxEntries: maxIntervals * Math.max(settings.snapshotEntries, minInterval.snapshotEntries),
+    maxBytes: maxIntervals * Math.max(settings.snapshotBytes, minInterval.snapshotBytes),
+  };
+}
+
+/** Whether the log since the last snapshot has reached its maximum size. */
+export function isLogFull(core: RaftView, minInterval: SnapshotInterval): boolean {
+  const { log, snapshots } = core;
+  const { maxEntries, maxBytes } = logLimitOf(core.settings, minInterval);
+  const entries = log.entries.slice(Math.max(0, (snapshots.latest?.index ?? 0) - log.baseIndex));
+  const bytes = entries.reduce((sum, entry) => sum + entry.bytes, 0);
+  return entries.length >= maxEntries || bytes >= maxBytes;
+}
 
 /**
  * Warns that a snapshot has failed.
  *
- * @param minInterval the log size limit is a multiple of this or the configured snapshot interval, whichever is larger
- * @throws Error if the log has reached its maximum size. The node must then stop
+ * @throws Error if the log is full. The node must then stop
  */
 export function reportSnapshotFailure(
   error: unknown,
-  { log, snapshots, settings }: RaftView,
+  core: RaftView,
   minInterval: SnapshotInterval,
   warnings: Warnings,
 ): void {
-  const maxEntries = maxIntervals * Math.max(settings.snapshotEntries, minInterval.snapshotEntries);
-  const maxBytes = maxIntervals * Math.max(settings.snapshotBytes, minInterval.snapshotBytes);
-  const entries = log.entries.slice(Math.max(0, (snapshots.latest?.index ?? 0) - log.baseIndex));
-  const bytes = entries.reduce((sum, entry) => sum + entry.bytes, 0);
+  const { maxEntries, maxBytes } = logLimitOf(core.settings, minInterval);
   const cause = `cannot take a snapshot: ${messageOf(error)}`;
   const limit = `${maxEntries} entries or ${Math.round(maxBytes / 2 ** 20)} MiB`;
   const remedy = 'Fix the machine and restart the node. No data is lost';
-  if (entries.length >= maxEntries || bytes >= maxBytes) {
+  if (isLogFull(core, minInterval)) {
     throw plainError(`${cause}. The log has reached its limit of ${limit}. ${remedy}`);
   }
   const consequence = `The node keeps its log and retries, but stops at ${limit}`;

@@ -18,6 +18,7 @@ export const releases = {
   '0.4.0': '8dd90042dc024f04de4f9fb634125c2ce662385e',
   '0.5.0': 'd91ecdf177c7593a1730721f43e9518e9accdf12',
   '0.6.0': 'f95f75dff89b0673e55aafcc6b8b5c242b1e0393',
+  '0.7.0': 'cca26efe8290ff075382fa05567454171de7aaa8',
 } as const;
 
 /** The feature level of release 0.2.0, which is lower than this version's. */

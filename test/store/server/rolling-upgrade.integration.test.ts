@@ -46,7 +46,7 @@ function fieldOfEachMember(members: Members, path: string, field: string): Promi
   return Promise.all(members.ports.map(readField));
 }
 
-for (const version of ['0.3.0', '0.5.0', '0.6.0'] as const) {
+for (const version of ['0.3.0', '0.5.0', '0.7.0'] as const) {
   test(`no member diverges during a rolling upgrade from ${version}, and all report the same database size afterwards`, async () => {
     const earlier = await earlierVersion(releases[version]);
     const flags = ['--snapshot-count', '5', '--keys-in-memory-bytes', '0'];

@@ -9,7 +9,7 @@ import type { World } from './world.ts';
  * A low minimum snapshot interval, so that a short run can reach the log size limit, which is derived from this
  * interval.
  */
-const minSnapshotInterval = { snapshotEntries: 100, snapshotBytes: 0 };
+export const minSnapshotInterval = { snapshotEntries: 100, snapshotBytes: 0 };
 
 /** The wall clock runs this much faster, so that a node never reaches its daily limit of automatic repairs. */
 const timeOfDayRate = 100_000;

@@ -22,7 +22,7 @@ export async function restart(cluster: Cluster): Promise<void> {
   }
 }
 
-async function stop({ world }: Cluster, server: Server): Promise<void> {
+export async function stop({ world }: Cluster, server: Server): Promise<void> {
   if (server.node === null || world.rng.chance(0.3)) server.crash();
   else void server.node.leave();
   await world.until('live', `${server.id} has stopped`, () => server.process === null);
@@ -65,53 +65,6 @@ export async function mtuBlackHole(cluster: Cluster): Promise<void> {
     world.log('the MTU black hole ends');
     world.hosts.dropLargePackets(() => false);
     await cluster.start();
-  }
-}
-
-/**
- * Performs a rolling upgrade to a new version with a new initial state. Before it completes, some servers are
- * temporarily rolled back to the old version.
- */
-export async function upgrade(cluster: Cluster): Promise<void> {
-  const { world, servers, version: old, build } = cluster;
-  const install = (server: Server, version: number): void => {
-    server.version = version;
-    server.build = build + version - old;
-    server.start();
-  };
-  const deploy = async (server: Server, version: number): Promise<void> => {
-    await stop(cluster, server);
-    install(server, version);
-    await world.until('live', `all nodes are ready after the restart of ${server.id}`, () => {
-      // Upgrade any node that has stopped, as its error message advises.
-      for (const stopped of servers.filter(({ process }) => process === null))
-        install(stopped, old + 1);
-      return servers.every(({ isReady }) => isReady);
-    });
-    await world.sleepUpTo(1000);
-  };
-  for (const server of servers)
-    server.expectedFailure = /has a snapshot of machine version .* upgrade it/;
-  for (const server of cluster.shuffled()) {
-    await deploy(server, old + 1);
-    const isUnfinished = servers.some(({ version }) => version === old);
-    if (isUnfinished && world.rng.chance(0.3)) await deploy(server, old);
-  }
-  for (const server of servers) if (server.version === old) await deploy(server, old + 1);
-  for (const server of servers) server.expectedFailure = null;
-  cluster.version = old + 1;
-  cluster.build++;
-}
-
-/** Deploys a program with a new initial state and a new default. One without `machineVersion` stays without it. */
-export async function redeploy(cluster: Cluster): Promise<void> {
-  if (cluster.version > 0) return upgrade(cluster);
-  cluster.build++;
-  for (const server of cluster.shuffled()) {
-    await stop(cluster, server);
-    server.build = cluster.build;
-    await cluster.start([server]);
-    await cluster.world.sleepUpTo(6000);
   }
 }
 

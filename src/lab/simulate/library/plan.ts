@@ -2,13 +2,14 @@
 
 import type { Rng } from '../store/rng.ts';
 
-/** The steps that a run can take. Each names a function in operations.ts, disasters.ts or bugs.ts. */
+/** The steps that a run can take. Each names a function in operations.ts, upgrades.ts, disasters.ts or bugs.ts. */
 export const stepNames = [
   'crash',
   'restart',
   'partition',
   'upgrade',
   'redeploy',
+  'canary',
   'wipe',
   'staleBackup',
   'corrupt',

@@ -10,6 +10,7 @@ import { Cluster } from './cluster.ts';
 import * as disasters from './disasters.ts';
 import * as operations from './operations.ts';
 import { drawPlan, type Plan } from './plan.ts';
+import * as upgrades from './upgrades.ts';
 import { RunAbortedError, rules, World } from './world.ts';
 
 export interface LibraryResult {
@@ -20,7 +21,7 @@ export interface LibraryResult {
   readonly acknowledged: number;
 }
 
-const steps = { ...operations, ...disasters, ...bugs };
+const steps = { ...operations, ...upgrades, ...disasters, ...bugs };
 
 /** The time between two requests, in milliseconds. */
 const requestIntervalMs = 70;

@@ -61,6 +61,16 @@ const brokenNodes: readonly [Rule, string, Partial<Plan>, typeof startNodeOn][] 
       ),
   ],
   [
+    'running',
+    'takes snapshots of a version that the cluster does not run',
+    { steps: ['canary', 'canary', 'canary'], snapshotEntries: 15 },
+    (host, options) =>
+      startNodeOn(
+        { ...host, minSnapshotInterval: { snapshotEntries: 0, snapshotBytes: 0 } },
+        options,
+      ),
+  ],
+  [
     'wrong',
     'does not compare states',
     { steps: ['wrongState'] },

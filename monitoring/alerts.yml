@@ -127,7 +127,7 @@ groups:
           summary: '{{ $labels.node }} of {{ $labels.job }} has found that the states of nodes differ'
           description: >-
             The state machine is nondeterministic, or the nodes run different code. The process warnings
-            and explain() say which nodes differ, and whether one has diverged and stopped serving.
+            and explain() say which nodes differ, and whether one has diverged and stopped.
 
       - alert: RaftwrightLogRepaired
         expr: |-

@@ -2,7 +2,7 @@
  * Keeps nodes and clients running under the fake timers of Jest, Vitest and Sinon, which all use @sinonjs/fake-timers.
  *
  * If a test advances the fake clock, timers follow it. If the test never does, or uninstalls it, they use real time.
- * See "Fake timers" in docs/library/tools.md.
+ * See "Fake timers" in docs/tools.md.
  */
 
 type Action = () => void;
@@ -114,7 +114,7 @@ export class FakeTimers {
 function warnOfStall(): void {
   globalThis.process?.emitWarning(
     `fake timers have not advanced for ${warnAfterMs / 1000} s, so raftwright's elections, retries and ` +
-      'timeouts are paused. Call advanceTimersByTimeAsync() or useRealTimers(): see docs/library/tools.md',
+      'timeouts are paused. Call advanceTimersByTimeAsync() or useRealTimers(): see docs/tools.md',
     { code: 'RAFTWRIGHT_FAKE_TIMERS' },
   );
 }

@@ -124,7 +124,7 @@ function adviceFor(problem: StoreProblem, directory: string, cause: unknown): Te
         `or remove it from the membership and add it again with an empty directory. ${whenSafeToReplace}.`,
         'A single-node cluster needs a backup or a repair.',
         phrase`\`${raftwright} wal verify ${directory}\` shows what is readable and how to recover.`,
-        'See docs/library/troubleshooting.md#when-a-node-refuses-to-start.',
+        'See docs/data-directory.md#when-a-node-refuses-to-start.',
       ]);
     case 'otherNode':
       return (

@@ -37,7 +37,7 @@ import { fileLines, recordLine, summaryLines } from './wal-text.ts';
 export const walHelp = `Usage: raftwright wal inspect|verify|repair DIR [flags]
 
 Works on DIR, the data directory of one node of any kind. If a node refuses to start, see
-docs/library/troubleshooting.md#when-a-node-refuses-to-start.
+docs/data-directory.md#when-a-node-refuses-to-start.
 
   inspect     print its node, term and vote, entries, segments and snapshots. Changes nothing
       --records       also print each record of the log, one per line

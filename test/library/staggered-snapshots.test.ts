@@ -2,6 +2,7 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import type { Network } from '../../src/library/index.ts';
 import { Sum } from './cluster.ts';
 import { DurableCluster } from './durable-cluster.ts';
 
@@ -77,4 +78,31 @@ test('a failed staggered snapshot is retried in the next interval, not at once',
   await cluster.start('abc');
   await snapshotsDuring(cluster, 60);
   assert.equal(attempts, 2 * ids.length);
+});
+
+test('a node takes snapshots although a received one covers the start of its session', async () => {
+  const settings = { snapshotEntries: 1, trailingEntries: 0 };
+  const cluster = new DurableCluster({ machine: () => new Sum(), settings });
+  await cluster.start('ab');
+  for (let count = 0; count < 5; count++) await cluster.command('a');
+  // While snapshots are lost, c opens its session before it has any state.
+  let isLossy = true;
+  let taken = 0;
+  const lossy: Network = {
+    maxMessageBytes: cluster.network.maxMessageBytes,
+    open: (place) =>
+      cluster.network.open({
+        ...place,
+        receive(from, bytes) {
+          if (!isLossy || !Buffer.from(bytes).includes('ledger1')) place.receive(from, bytes);
+        },
+      }),
+  };
+  await cluster.start('c', { network: lossy, observer: { onSnapshotTaken: () => void taken++ } });
+  await cluster.clock.advance(3000);
+  for (let count = 0; count < 20; count++) await cluster.command('a');
+  isLossy = false;
+  await cluster.ready('c');
+  for (let count = 0; count < 5; count++) await cluster.command('a');
+  assert.ok(taken > 0);
 });

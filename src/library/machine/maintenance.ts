@@ -86,13 +86,17 @@ export class Maintenance<Query> {
     this.#stopPolling();
   }
 
+  get hasCaughtUp(): boolean {
+    return this.#replica?.hasCaughtUp === true;
+  }
+
   /**
    * Whether this node has caught up since it started, and the log records both the node's state machine version and the
    * cluster's initial state.
    */
   get isRegistered(): boolean {
     if (this.#options.machine.awaitsInitialState && !this.isGracePeriodOver) return false;
-    return this.#replica?.hasCaughtUp === true && !this.#mustReportVersion();
+    return this.hasCaughtUp && !this.#mustReportVersion();
   }
 
   /** Whether the other members, if started at the same time, have had time to report their state machine versions. */

@@ -254,6 +254,8 @@ export class Incarnation<Query> {
         snapshots.admits(message) && !(this.#core && isCampaignWithBackup(message, this.#core)),
       beforeApply: (index: number) => {
         this.registry.appliedIndex = index;
+        // A received snapshot may have covered the entry that ends the replay.
+        if (this.maintenance.hasCaughtUp) this.registry.endReplay();
       },
       mayLead: () => checks.verdict.objection === null && !snapshots.isAheadOfCluster,
       wantsSnapshot: () =>

@@ -194,6 +194,11 @@ export class MaelstromNode {
     return this.#initId;
   }
 
+  /** Whether the node reads the process's stdin, and not a stream or sink that its program supplies. */
+  get readsStdin(): boolean {
+    return this.#options.sink === undefined && isStdin(this.#options.input);
+  }
+
   /** The number of bytes of outgoing messages that are buffered because the reader has not consumed them yet. */
   get bufferedBytes(): number {
     return this.#writer.bufferedBytes;

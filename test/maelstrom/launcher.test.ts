@@ -14,7 +14,7 @@ function launcherAmong(
   commands: readonly string[],
   more: Partial<ProcessContext> = {},
 ): Launcher | null {
-  const ancestors = commands.map((command, at) => ({ pid: 100 - at, command }));
+  const ancestors = commands.map((command, at) => ({ pid: 100 - at, command, sharesInput: false }));
   return launcherOf({
     ancestors,
     parentPid: 100,
@@ -103,5 +103,17 @@ test('a shell that only forwards stdin is skipped when finding the process that 
 });
 
 test('the parent PID identifies the test run if the process table cannot be read', () => {
-  assert.deepEqual(launcherAmong([]), { pid: 100, kind: 'unknown' });
+  assert.deepEqual(launcherAmong([]), { pid: 100, kind: 'script' });
+});
+
+test('a wrapper program that shares the input of a node is not its launcher', () => {
+  const ancestors = [
+    { pid: 100, command: 'timeout 60 lin-kv', sharesInput: true },
+    { pid: 99, command: 'python3 test.py', sharesInput: false },
+  ];
+  assert.deepEqual(launcherAmong([], { ancestors }), { pid: 99, kind: 'program' });
+});
+
+test('each script that is started from an interactive shell is a run of its own', () => {
+  assert.deepEqual(launcherAmong(['sh wrap', 'sh try.sh', '-zsh']), { pid: 99, kind: 'script' });
 });

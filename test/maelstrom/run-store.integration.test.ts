@@ -190,8 +190,8 @@ test('a restarted node recovers its data when neither ps nor /proc is available'
   const jvm = await withValue(t, 7, { ...withoutProc(tmp), PATH: tmp });
   assert.equal(await jvm.valueAfterKill(), 7);
   await jvm.kill();
-  await jvm.start();
-  assert.equal(await jvm.valueAfterKill(), 'error 20');
+  assert.match(String((await jvm.start())['text']), /cannot tell a restart from a new test/);
+  assert.equal(await jvm.valueAfterKill(), 7);
 });
 
 test('a node recovers its data when it is started by a wrapper script that does not use exec', {
@@ -307,6 +307,23 @@ async function readInNewProcess(
   return value ?? `error ${code}`;
 }
 
+/** Starts a node as a child of this process, and returns the text of the error with which it answers `init` from c0. */
+async function initError(
+  [program = '', ...args]: readonly string[],
+  env: Record<string, string>,
+): Promise<string> {
+  const node = new Child(program, args, env);
+  node.process.stdin.end(
+    `${JSON.stringify({ src: 'c0', dest: 'n0', body: { ...init, msg_id: 1 } })}\n`,
+  );
+  const { body } = JSON.parse((await node.ended).stdout);
+  assert.equal(body.code, 13);
+  return body.text;
+}
+
+const ambiguousStart =
+  /cannot tell a restart from a new test.*RAFTWRIGHT_RUN.*--data-dir.*--in-memory/;
+
 for (const [system, envOf] of Object.entries(systems)) {
   test(`${system}, a node fed by a shell script's pipe starts with no data, whichever client sends init`, async () => {
     const env = envOf(tempDirectory());
@@ -319,13 +336,49 @@ for (const [system, envOf] of Object.entries(systems)) {
     const env = envOf(tempDirectory());
     assert.equal(await readInNewProcess(linKv, env, 'c0', 'kill'), 'error 20');
     assert.equal(await readInNewProcess(linKv, env, 'c9', 'kill'), 7);
-    assert.equal(
-      await readInNewProcess(linKv, env, 'c0', 'kill'),
-      'error 20',
-      'the next test starts empty',
-    );
+    assert.match(await initError(linKv, env), ambiguousStart);
+    assert.equal(await readInNewProcess(linKv, env, 'c9', 'kill'), 7, 'the refusal keeps the data');
+  });
+
+  test(`${system}, RAFTWRIGHT_RUN decides between a restart and a new test`, async () => {
+    const env = envOf(tempDirectory());
+    const readIn = (run: string) =>
+      readInNewProcess(linKv, { ...env, RAFTWRIGHT_RUN: run }, 'c0', 'kill');
+    assert.equal(await readIn('first'), 'error 20');
+    assert.equal(await readIn('first'), 7);
+    assert.equal(await readIn('second'), 'error 20');
   });
 }
+
+test('a node starts empty after its predecessor reached the end of its input, but not after a later kill', async () => {
+  const env = { TMPDIR: tempDirectory() };
+  assert.equal(await readInNewProcess(linKv, env, 'c0', 'endOfInput'), 'error 20');
+  assert.equal(await readInNewProcess(linKv, env, 'c0', 'endOfInput'), 'error 20');
+  assert.equal(await readInNewProcess(linKv, env, 'c9', 'kill'), 7);
+  assert.match(await initError(linKv, env), ambiguousStart);
+});
+
+test('a node whose first init looks like a restart keeps its data across a kill', async () => {
+  const env = { TMPDIR: tempDirectory() };
+  assert.equal(await readInNewProcess(linKv, env, 'c8', 'kill'), 'error 20');
+  assert.equal(await readInNewProcess(linKv, env, 'c9', 'kill'), 7);
+});
+
+test('a node finds its data behind a wrapper that is not a shell script', {
+  skip: existsSync('/proc/self/fd') ? false : 'needs /proc to see the input of another process',
+}, async () => {
+  const spawn =
+    "child_process.spawnSync(process.argv[1], process.argv.slice(2), { stdio: 'inherit' })";
+  const wrapped = [process.execPath, '-e', spawn, ...linKv];
+  const env = { TMPDIR: tempDirectory(), RAFTWRIGHT_RUN: 'test' };
+  await readInNewProcess(wrapped, env, 'c0', 'endOfInput');
+  assert.equal(await readInNewProcess(wrapped, env, 'c0', 'endOfInput'), 7);
+});
+
+test('under a custom harness, a node refuses init if the temporary directory is unusable', async () => {
+  const env = { TMPDIR: join(scratch, 'missing') };
+  assert.match(await initError(linKv, env), /cannot store data.*--data-dir or --in-memory/);
+});
 
 for (const [how, command, end] of [
   ["closes a node's input", linKv, 'endOfInput'],
@@ -366,6 +419,13 @@ test('without /proc, each Maelstrom test still gets its own --data-dir and --tra
   await later.start();
   assert.equal(await later.valueAfterKill(), 'error 20');
   await later.kill();
+});
+
+test('a node refuses to start a Maelstrom test on the --data-dir data of an earlier test', async (t) => {
+  const env = { RAFTWRIGHT_RUN: 'inherited' };
+  const jvm = await withValue(t, 7, env, [...linKv, '--data-dir', tempDirectory()]);
+  await jvm.kill();
+  assert.match(String((await jvm.start())['text']), /contains data from an earlier test/);
 });
 
 test('a restarted node whose --data-dir is gone refuses to join the cluster', async (t) => {

@@ -1,6 +1,7 @@
 /** Starts child processes for tests, and collects their output. */
 
 import { type ChildProcessWithoutNullStreams, spawn } from 'node:child_process';
+import { randomUUID } from 'node:crypto';
 import { fileURLToPath } from 'node:url';
 
 /** A timeout that only a hang can reach, however slow the machine is. */
@@ -8,6 +9,9 @@ export const hangMs: number = 20 * 60_000;
 
 /** Node flags that keep requests from timing out when the machine stalls. */
 export const longTimeoutFlags: readonly string[] = ['--request-timeout', `${hangMs}`];
+
+/** The environment of a Maelstrom node that shares no data with the nodes of earlier tests. */
+export const newRun = (): Record<string, string> => ({ RAFTWRIGHT_RUN: randomUUID() });
 
 /** Resolves a path relative to the repository root. */
 export function repositoryFile(path: string): string {

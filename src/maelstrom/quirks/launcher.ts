@@ -1,6 +1,6 @@
 /**
  * A test harness does not identify itself to its nodes. So a node searches its ancestors for the
- * *launcher*: the process that starts and restarts all nodes of a run. Wrapper scripts may run
+ * *launcher*: the process that starts and restarts all nodes of a run. Wrappers may run
  * between the two. A node that is started from an interactive shell has no launcher.
  */
 
@@ -12,11 +12,10 @@ export interface Launcher {
   readonly pid: number;
   /**
    * - `bench`: `raftwright test`, or any program that sets RAFTWRIGHT_RUN.
-   * - `program`: any other program, which writes the node's input. It may be a harness.
-   * - `script`: the node's parent is a shell script, which may be a harness, a wrapper or a manual experiment.
-   * - `unknown`: the process table cannot be read.
+   * - `program`: any other program. It may be a harness, or run several tests.
+   * - `script`: a shell script, whose pipelines are independent runs. Assumed if the process table cannot be read.
    */
-  readonly kind: 'maelstrom' | 'bench' | 'program' | 'script' | 'unknown';
+  readonly kind: 'maelstrom' | 'bench' | 'program' | 'script';
 }
 
 /** The information used to identify the launcher, the ancestor process that starts and restarts the nodes of a test. */
@@ -66,21 +65,28 @@ export function findLauncher(): Launcher | null {
 
 export function launcherOf(context: ProcessContext): Launcher | null {
   const others: Ancestor[] = [];
-  for (const { pid, command } of context.ancestors) {
+  for (const ancestor of context.ancestors) {
+    const { pid, command } = ancestor;
     if (java.test(command) && maelstromArguments.test(command)) return { pid, kind: 'maelstrom' };
     if (harnessCommand.test(command)) return { pid, kind: 'bench' };
-    others.push({ pid, command });
+    if (!ancestor.sharesInput) others.push(ancestor);
   }
   // Skip wrapper scripts: they get a new PID each time the node restarts, so they cannot identify the test run.
   const starter = others.find(({ command }) => !isScript(command));
   const pid = starter?.pid ?? context.parentPid;
   if (context.hasRunName) return { pid, kind: 'bench' };
-  const parent = others[0]?.command;
-  if (parent === undefined) return isWindows() ? null : { pid, kind: 'unknown' };
-  if (!isScript(parent)) return shell.test(parent) ? null : { pid, kind: 'program' };
-  const hasProgram = starter !== undefined && !shell.test(starter.command);
-  const isWrapper = hasProgram && (plainCommand.test(parent) || context.isInputSocket());
-  return { pid, kind: isWrapper ? 'program' : 'script' };
+  const [parent] = others;
+  if (parent === undefined) return isWindows() ? null : { pid, kind: 'script' };
+  if (starter === undefined || shell.test(starter.command)) {
+    // No program runs the scripts, so the outermost one is a run of its own.
+    const script = (starter === undefined ? others : others.slice(0, others.indexOf(starter))).at(
+      -1,
+    );
+    return script === undefined ? null : { pid: script.pid, kind: 'script' };
+  }
+  const isFedByProgram =
+    parent === starter || plainCommand.test(parent.command) || context.isInputSocket();
+  return { pid, kind: isFedByProgram ? 'program' : 'script' };
 }
 
 /** Whether the node was started by Maelstrom, or by a test harness that follows Maelstrom's conventions. */

@@ -5,10 +5,19 @@
  *     TMPDIR/raftwright-UID/LAUNCHER[-RUN]/NODE/TEST-PID
  *
  * LAUNCHER is the PID of the process that starts the nodes, such as Maelstrom, and RUN is the run's name, if any. TEST
- * numbers the tests that this process runs, and PID is the node's PID when it first started in that test.
+ * numbers the tests that this process runs, and PID is the node's PID when it first started in that test. An
+ * empty file TEST-PID.ended records that the node's input ended, so that it was not killed.
  */
 
-import { lstatSync, mkdirSync, readdirSync, readlinkSync, rmSync } from 'node:fs';
+import {
+  existsSync,
+  lstatSync,
+  mkdirSync,
+  readdirSync,
+  readlinkSync,
+  rmSync,
+  writeFileSync,
+} from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { fileName } from '../../common/file-name.ts';
@@ -46,14 +55,34 @@ export function createNodeData(run: Run, node: string): string {
   return path;
 }
 
+const endMarker = (path: string): string => `${path}.ended`;
+
+/** Records that the node with the data directory `path` has reached the end of its input. */
+export function markEnded(path: string): void {
+  try {
+    writeFileSync(endMarker(path), '');
+  } catch {
+    // Without the marker, the node counts as killed, which keeps its data.
+  }
+}
+
+/** Records that a node uses the data directory `path` again. */
+export function markRunning(path: string): void {
+  rmSync(endMarker(path), { force: true });
+}
+
+export function hasEnded(path: string): boolean {
+  return existsSync(endMarker(path));
+}
+
 /** Removes the data of all test runs whose launching process has exited. A paused process counts as running. */
 export function removeEndedRuns(): void {
   const root = privateRoot();
   const ownNamespace = pidNamespace();
   for (const name of namesIn(root)) {
     const [, pid, namespace = ''] = /^(\d+)(@\d+)?(-|$)/.exec(name) ?? [];
-    const hasEnded = pid !== undefined && namespace === ownNamespace && !processExists(Number(pid));
-    if (hasEnded) removeData(join(root, name));
+    const isOver = pid !== undefined && namespace === ownNamespace && !processExists(Number(pid));
+    if (isOver) removeData(join(root, name));
   }
 }
 
@@ -70,6 +99,7 @@ export function removeRun(run: Run): void {
 export function removeData(path: string): void {
   try {
     rmSync(path, { recursive: true, force: true });
+    rmSync(endMarker(path), { force: true });
   } catch {}
 }
 

@@ -2,9 +2,9 @@
  * Maelstrom may kill and restart a node, but gives it no directory for its term, vote and log. So by
  * default, a node keeps them in temporary files, keyed by the PID of its launcher (the process that started it).
  *
- * One launcher may run several tests, and process IDs are reused, so a first start always gets an
- * empty directory, and only a restart looks for data. The node tells a first start from a restart by the ID of the
- * client that sent `init`.
+ * One launcher may run several tests, so a node that finds data must know whether it was restarted. Maelstrom shows that
+ * by the ID of the client that sends `init`, and RAFTWRIGHT_RUN by naming the test. Under any other launcher, the end of
+ * the input ends a test. After a kill, a restart and a new test can look alike, and the node then refuses `init`.
  */
 
 import { createHash } from 'node:crypto';
@@ -21,37 +21,55 @@ import { withLoadMethods } from '../../persistence/with-load-methods.ts';
 import { errorCodes, RpcError } from '../errors.ts';
 import type { MaelstromNode } from '../node.ts';
 import { type OpenedStore, type StoredWorkload, workloadStore } from '../workload-store.ts';
+import { startTimeOf } from './ancestors.ts';
 import { isTestHarness, type Launcher } from './launcher.ts';
-import { createNodeData, findNodeData, type Run, removeData, removeEndedRuns } from './run-data.ts';
+import {
+  createNodeData,
+  findNodeData,
+  hasEnded,
+  markEnded,
+  markRunning,
+  type Run,
+  removeData,
+  removeEndedRuns,
+} from './run-data.ts';
 import type { TestRun } from './test-run.ts';
 
 /** The WAL segment size. It is small because segments are preallocated and most test runs write little. */
 const segmentBytes = 1024 * 1024;
 
 /**
- * Opens the node's log store in the test run's temporary directory. Falls back to an in-memory store if the node was
- * started by hand, or if the directory is unusable.
+ * Opens the node's log store in the test run's temporary directory, or in memory if the node was started by hand.
  *
- * @throws RpcError when a restarted node has lost its data, because it could then vote twice or lose commits
+ * @throws RpcError if the node may have been restarted and cannot continue with its data, because it could then vote
+ *   twice or lose commits
  */
 export async function storeForRun<Command>(
   node: MaelstromNode,
   workload: StoredWorkload<Command>,
   launcher: Launcher | null,
 ): Promise<OpenedStore<Command>> {
-  try {
-    if (launcher !== null) return await storeInFiles(node, workload, launcher);
+  if (launcher === null) {
+    if (isKnownRestart(node, launcher))
+      throw dataLostError(node, 'they were in memory. Use --data-dir');
     node.log('data in memory, because this node was not started by a test harness');
-  } catch (error) {
-    const message = messageOf(error);
-    if (isKnownRestart(node, launcher)) {
-      const remedy =
-        'Its temporary directory (TMPDIR) must be writable, and a wrapper script should use exec';
-      throw dataLostError(node, `${message}. ${remedy}`);
-    }
-    node.log(`WARNING: data in memory only, so the node cannot survive a kill: ${message}`);
+    return { store: new MemoryStore(), mayHaveData: false };
   }
-  return { store: new MemoryStore(), mayHaveData: false };
+  try {
+    return await storeInFiles(node, workload, launcher);
+  } catch (error) {
+    if (error instanceof RpcError) throw error;
+    const problem = `${messageOf(error)}. The temporary directory (TMPDIR) must be writable`;
+    if (isKnownRestart(node, launcher)) {
+      throw dataLostError(node, `${problem}, and a wrapper script should use exec`);
+    }
+    // Memory is safe only if a restart is sure to be detected, and then refused.
+    if (launcher.kind !== 'maelstrom') {
+      throw refusal(node, `cannot store data: ${problem}. Or use --data-dir or --in-memory`);
+    }
+    node.log(`WARNING: data in memory only, so the node cannot rejoin after a kill: ${problem}`);
+    return { store: new MemoryStore(), mayHaveData: false };
+  }
 }
 
 /** Uses a log store supplied by the caller. Warns if it is in memory and the node has restarted, losing its state. */
@@ -69,12 +87,11 @@ export function useCustomStore<Command>(
 }
 
 /**
- * Whether the node is known to have restarted. `node.isRestarted` is reliable only under a test harness. A parent
- * process that cannot be identified is assumed to be a harness if it assigns message IDs, as Maelstrom does.
+ * Whether the node is known to have restarted. `node.isRestarted` is reliable only under a test harness. An unrecognized
+ * launcher counts as one if it assigns message IDs, as Maelstrom does.
  */
 export function isKnownRestart(node: MaelstromNode, launcher: Launcher | null): boolean {
-  const isHiddenHarness = launcher?.kind === 'unknown' && node.initId > 0;
-  return node.isRestarted && (isTestHarness(launcher) || isHiddenHarness);
+  return node.isRestarted && (isTestHarness(launcher) || node.initId > 0);
 }
 
 async function storeInFiles<Command>(
@@ -86,49 +103,70 @@ async function storeInFiles<Command>(
   // Ignore RAFTWRIGHT_RUN under Maelstrom: an inherited value would be the same for all of its tests.
   const name = kind === 'maelstrom' ? '' : (process.env['RAFTWRIGHT_RUN'] ?? '');
   const run = { launcherPid: pid, name };
-  const owner = isTestHarness(launcher) ? node.id : nodeInCluster(node, workload.name);
-  const found = findEarlierData(node, run, owner);
+  const owner = isTestHarness(launcher) ? node.id : nodeInCluster(node, workload.name, pid);
+  const found = findEarlierData(node, launcher, run, owner);
   if (found === null) removeEndedRuns();
+  else markRunning(found);
   const path = found ?? createNodeData(run, owner);
   const files = workloadStore(node, workload, { disk: unsyncedDisk(path), segmentBytes });
   const store = found === null ? await initializeStore(files, path) : files;
   node.log(`data in ${path}`);
   node.onEnd(() => void files.close().catch(() => {}));
-  if (kind === 'script' || kind === 'unknown') removeAtEndOfInput(node, path);
+  // Each pipeline of a script is an independent run, but a program may close the input in order to restart the node.
+  if (kind === 'script') atEndOfInput(node, () => removeData(path));
+  if (kind === 'program') atEndOfInput(node, () => markEnded(path));
   return { store, mayHaveData: found !== null };
 }
 
 /**
- * Returns a directory name made of the node ID and a hash of the workload and node list. This keeps clusters apart when
- * an unrecognized parent process starts a new cluster with an `init` message that looks like a restart.
+ * Returns a directory name made of the node ID and a hash. The hash keeps apart the different clusters of an unrecognized
+ * launcher, and launchers that had the same PID.
  */
-function nodeInCluster({ id, nodeIds }: MaelstromNode, workload: string): string {
-  const hash = createHash('sha256').update(JSON.stringify([workload, nodeIds.toSorted()]));
+function nodeInCluster(
+  { id, nodeIds }: MaelstromNode,
+  workload: string,
+  launcherPid: number,
+): string {
+  const cluster = [workload, nodeIds.toSorted(), startTimeOf(launcherPid)];
+  const hash = createHash('sha256').update(JSON.stringify(cluster));
   return `${id}-${hash.digest('hex').slice(0, 8)}`;
 }
 
-/**
- * Removes the node's data when stdin ends, because each shell pipeline such as `… | lin-kv` in a script is an
- * independent run.
- */
-function removeAtEndOfInput(node: MaelstromNode, path: string): void {
+/** Calls `action` when stdin ends, unless it was closed by a kill of the node's wrapper, which changes the parent. */
+function atEndOfInput(node: MaelstromNode, action: () => void): void {
   const parentPid = process.ppid;
   node.onEnd(() => {
-    // Keep the data if the parent process has changed. In that case, stdin was closed because a test harness killed
-    // the node's wrapper script.
-    if (process.ppid === parentPid) removeData(path);
+    if (process.ppid === parentPid) action();
   });
 }
 
 /**
- * Returns the data directory from before a restart, or null on a first start. A run named by RAFTWRIGHT_RUN contains
- * only one test, so its data is reused even if `init` does not indicate a restart.
+ * Returns the data directory from before a restart, or null on a first start.
+ *
+ * @throws RpcError if this start could be either
+ * @throws Error if a restarted node has no data
  */
-function findEarlierData(node: MaelstromNode, run: Run, owner: string): string | null {
-  const path = node.isRestarted || run.name !== '' ? findNodeData(run, owner) : null;
-  if (path !== null && existsSync(join(path, identityFile))) return path;
-  if (!node.isRestarted) return null;
-  throw new Error(`no data found for the run started by process ${run.launcherPid}`);
+function findEarlierData(
+  node: MaelstromNode,
+  launcher: Launcher,
+  run: Run,
+  owner: string,
+): string | null {
+  const path = findNodeData(run, owner);
+  if (path === null || !existsSync(join(path, identityFile))) {
+    if (!isKnownRestart(node, launcher)) return null;
+    throw new Error(`no data found for the run started by process ${run.launcherPid}`);
+  }
+  // A named run contains only one test.
+  if (node.isRestarted || run.name !== '') return path;
+  if (isTestHarness(launcher) || hasEnded(path)) return null;
+  // A node that its own program drives, as in a unit test, gets no `init` from the launcher.
+  if (!node.readsStdin) return null;
+  throw refusal(
+    node,
+    `cannot tell a restart from a new test: an earlier ${node.id} was killed or still runs, and has data in ${path}. ` +
+      'Set RAFTWRIGHT_RUN to a different name for each test, or use --data-dir to keep data, or --in-memory to keep none',
+  );
 }
 
 /** Creates the log store's files immediately, so that the node can still fall back to memory if creation fails. */
@@ -146,24 +184,27 @@ async function initializeStore<Command>(
 }
 
 /**
- * Under Maelstrom, checks that the node's directory below `--data-dir` exists after a restart, and warns if it already
- * exists on a first start.
+ * Under Maelstrom, checks that the node's directory below `--data-dir` exists after a restart, and only then.
  *
- * @throws RpcError if a restarted node's directory is missing
+ * @throws RpcError otherwise
  */
 export function checkDataDirectory(node: MaelstromNode, run: TestRun, path: string): void {
   if (!run.isUnderMaelstrom) return;
   if (node.isRestarted && !existsSync(path)) throw dataLostError(node, `${path} does not exist`);
   if (!node.isRestarted && existsSync(path)) {
-    node.log(
-      `WARNING: ${path} contains data from an earlier test. Unset RAFTWRIGHT_RUN; without /proc, install lsof`,
-    );
+    const remedy = 'Unset RAFTWRIGHT_RUN; without /proc, install lsof';
+    throw refusal(node, `${path} contains data from an earlier test. ${remedy}`);
   }
 }
 
-/** Logs and returns the error with which a restarted node rejects `init` when its data is missing. */
 function dataLostError(node: MaelstromNode, reason: string): RpcError {
-  const text = `this node was restarted, and cannot rejoin the cluster without its term, vote and log: ${reason}`;
+  const problem =
+    'this node was restarted, and cannot rejoin the cluster without its term, vote and log';
+  return refusal(node, `${problem}: ${reason}`);
+}
+
+/** Logs and returns an error with which the node rejects `init`. */
+function refusal(node: MaelstromNode, text: string): RpcError {
   node.log(text);
   return new RpcError(errorCodes.crash, text);
 }

@@ -8,7 +8,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, test } from 'node:test';
 import type { LiveStatus } from '../../../src/observe/pages/live-status.ts';
-import { Child, longTimeoutFlags, repositoryFile, run } from '../../support/process.ts';
+import { Child, longTimeoutFlags, newRun, repositoryFile, run } from '../../support/process.ts';
 
 const bin = repositoryFile('bin/lin-kv');
 const children: Child[] = [];
@@ -25,7 +25,7 @@ async function start(
   args: readonly string[] = [],
   env: Record<string, string> = {},
 ): Promise<Child> {
-  const child = new Child(bin, [...longTimeoutFlags, ...args], env);
+  const child = new Child(bin, [...longTimeoutFlags, ...args], { ...newRun(), ...env });
   children.push(child);
   child.write(message({ type: 'init', msg_id: 1, node_id: 'n0', node_ids: ['n0'] }, 'c0'));
   await child.until(({ lines }) => lines.length > 0);
@@ -213,7 +213,7 @@ test('a node keeps running if its metrics port is in use', async () => {
 });
 
 test('a node without a quorum replies before the deadline and reports that it is not ready', async () => {
-  const child = new Child(bin, ['--metrics-port', '0', '--request-timeout', '150']);
+  const child = new Child(bin, ['--metrics-port', '0', '--request-timeout', '150'], newRun());
   children.push(child);
   child.write(message({ type: 'init', msg_id: 1, node_id: 'n0', node_ids: ['n0', 'n1', 'n2'] }));
   child.write(message({ type: 'write', msg_id: 2, key: 1, value: 1 }));

@@ -8,7 +8,7 @@ import { join } from 'node:path';
 import { afterEach, type TestContext, test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { workloads } from '../../../src/maelstrom/workloads/index.ts';
-import { Child, longTimeoutFlags, repositoryFile, run } from '../../support/process.ts';
+import { Child, longTimeoutFlags, newRun, repositoryFile, run } from '../../support/process.ts';
 import { deepUnless } from '../../support/tiers.ts';
 
 const bin = repositoryFile('bin/raft-node');
@@ -33,7 +33,11 @@ async function start(
   args: readonly string[],
   nodeIds: readonly string[] = ['n0'],
 ): Promise<{ readonly child: Child; readonly reply: Body }> {
-  const child = new Child(bin, [...longTimeoutFlags, ...args], {});
+  const child = new Child(
+    bin,
+    [...longTimeoutFlags, ...args],
+    args.includes('--data-dir') ? {} : newRun(),
+  );
   children.push(child);
   const init = { type: 'init', msg_id: 1, node_id: 'n0', node_ids: nodeIds };
   send(child, init, 'c0');

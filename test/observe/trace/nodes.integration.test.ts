@@ -165,7 +165,9 @@ async function runOnce(
   flags: readonly string[] = [],
 ): Promise<Child> {
   const args = ['--trace', path, ...longTimeoutFlags, ...flags];
-  return await writeAndKill(new Child(linKv, args, env));
+  return await writeAndKill(
+    new Child(linKv, args, { TMPDIR: mkdtempSync(join(store, 'tmp-')), ...env }),
+  );
 }
 
 async function writeAndKill(child: Child): Promise<Child> {
@@ -234,7 +236,7 @@ test('a node logs a full disk while tracing and keeps serving', async () => {
   const base = mkdtempSync(join(store, 'alone-'));
   // Limit the file size to simulate a full disk.
   const script = `ulimit -f 2; exec '${linKv}' ${longTimeoutFlags.join(' ')} --trace '${join(base, 'trace.jsonl')}'`;
-  const { stderr } = await writeAndKill(new Child('/bin/sh', ['-c', script]));
+  const { stderr } = await writeAndKill(new Child('/bin/sh', ['-c', script], { TMPDIR: base }));
   assert.match(stderr, /cannot write .*trace\.n1\.jsonl, so tracing is disabled: EFBIG/);
   const trace = readTrace(join(base, 'trace.n1.jsonl'));
   assert.equal(

@@ -41,10 +41,8 @@ Only for lin-kv:
       --initial-value VALUE       the value of every key at the start, such as 0; default: no value
       --ignore-nil-reads          ignore reads that returned nil (null), as Knossos does; default:
                                   such a read found no value
-      --strict                    also use what failed operations observed: that a key did not exist
-                                  (error 20) or had another value (error 22). Maelstrom ignores
-                                  these. Always on if the history has kills, or the run in
-                                  results.json was strict.
+      --strict                    has no effect: errors 20 (key does not exist) and 22 (another
+                                  value) are always checked, although Maelstrom ignores them
 
 Exit status: 0 valid, 1 invalid, 2 unknown (also when no operation ended ok), 254 the file cannot be
 read as a history.
@@ -78,10 +76,9 @@ export function checkCommand(args: readonly string[]): number {
   if (workload !== linKv && (values['initial-value'] ?? values['ignore-nil-reads'])) {
     throw new UsageError(`--initial-value and --ignore-nil-reads apply only to ${linKv.name}`);
   }
-  const strict = values.strict || results?.strict === true;
   try {
     return workload === linKv
-      ? checkRegisters(text, { ...values, strict })
+      ? checkRegisters(text, values)
       : checkWorkloadHistory(workload, history, { results, requestedModels });
   } catch (error) {
     if (!(error instanceof MalformedHistory)) throw error;
@@ -143,7 +140,7 @@ function checkWorkloadHistory(
   const { events, lines, clients } = parseHistoryText(history, workload.functions);
   const { nodes = [], concurrency = 1, consistencyModels = [] } = results?.options ?? {};
   const models = requestedModels.length > 0 ? requestedModels : consistencyModels;
-  const context = { nodes, concurrency, strict: false, consistencyModels: models };
+  const context = { nodes, concurrency, consistencyModels: models };
   const { verdict, reasons, figures } = checkRecordedHistory(workload, events, context, lines);
   const claim = workload.claim(context);
   const verdictLine = verdict === 'valid' ? `Valid: ${claim}.` : `${workload.name}: ${verdict}.`;

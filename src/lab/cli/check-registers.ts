@@ -16,6 +16,7 @@ import {
   showValue,
   type Value,
 } from '../check/checker/index.ts';
+import { isInvalidOnlyByErrors, onlyErrorsNote } from '../check/workloads/maelstrom-difference.ts';
 import { noSuccessReason } from '../run/harness/check-run.ts';
 import { describeClients } from './describe-clients.ts';
 
@@ -38,7 +39,6 @@ export function checkRegisters(
   const clients = new Clients();
   const history = readHistory(text, clients);
   const rules: RegisterRules = {
-    strict: flags.strict || clients.hasKills,
     ignoreNullReads: flags['ignore-nil-reads'],
     ...initial,
   };
@@ -77,9 +77,6 @@ function parseEdnFlag(text: string): ReturnType<typeof readEdn> {
 /** Limits the extra linearizability searches that look for flags to suggest. The main check has a higher limit. */
 const maxHintConfigurations = 200_000;
 
-const strictOnlyHint = `
-The violation is visible only in errors 20 and 22. Maelstrom ignores them, and accepts the history.`;
-
 /** Suggests flags that would make an invalid history linearizable. Usually there are none. */
 function suggestFlags(
   history: History,
@@ -104,8 +101,7 @@ function suggestFlags(
   if (ignored.verdict === 'valid') return [formatHint(ignoring)];
   const both = withInitial(ignored, ignoring);
   if (both !== null && checkWith(both).verdict === 'valid') return [formatHint(both)];
-  const isOnlyStrict = rules.strict === true && checkWith({ strict: false }).verdict === 'valid';
-  return isOnlyStrict ? [strictOnlyHint] : [];
+  return isInvalidOnlyByErrors(result, rules) ? [`\n${onlyErrorsNote}`] : [];
 }
 
 /**

@@ -71,7 +71,7 @@ test('check detects the history format from the content, not the file name', () 
   }
 });
 
-test('check detects a key lost after a node is killed, without --strict and in every history format', () => {
+test('check detects a lost key with or without kills, in every history format', () => {
   const forgotten = {
     'history.edn': edn('nil, :error [:key-does-not-exist "no"]').replace(
       /:ok(?=, :f :read)/,
@@ -87,7 +87,7 @@ test('check detects a key lost after a node is killed, without --strict and in e
     assert.equal(killed.status, 1, `${name}: ${killed.output}`);
     assert.match(killed.output, /Maelstrom ignores them, and accepts the history/);
     const paused = text.replace('kill', 'pause');
-    assert.equal(check(name, paused).status, 0, name);
+    assert.equal(check(name, paused).status, 1, name);
     assert.equal(check(name, paused, '--strict').status, 1, name);
   }
 });
@@ -246,16 +246,14 @@ test('check supports --initial-value and --ignore-nil-reads', () => {
   assert.doesNotMatch(check('wrong.edn', edn('8')).output, /linearizable if/);
 });
 
-test('check enables --strict if results.json says that the run used strict checking', () => {
+test('check verifies errors even if results.json says that the run ignored them', () => {
   const event = (type: string, f: string, error = ''): string =>
     `{"process":0,"type":"${type}","f":"${f}","key":0,"value":7${error}}\n`;
   const write = event('invoke', 'write') + event('ok', 'write');
   const text = write + event('invoke', 'read') + event('fail', 'read', ',"error":[20,"no key"]');
   const results = join(scratch, 'results.json');
-  for (const strict of [false, true]) {
-    writeFileSync(results, JSON.stringify({ verdict: 'invalid', strict }));
-    assert.equal(check('history.jsonl', text).status, strict ? 1 : 0);
-  }
+  writeFileSync(results, JSON.stringify({ verdict: 'valid', strict: false }));
+  assert.equal(check('history.jsonl', text).status, 1);
   rmSync(results);
 });
 

@@ -153,7 +153,7 @@ test('a key that is lost after a kill makes a run invalid, although Maelstrom ac
   );
   const { status, stdout } = report(forgotten);
   assert.equal(status, 1, stdout);
-  assert.match(stdout, /Maelstrom says that the history is linearizable.*Nodes were killed/);
+  assert.match(stdout, /Maelstrom says that the history is linearizable.*errors 20 and 22/);
   const { results } = readMaelstromOutcome(new RunFiles(forgotten));
   assert.equal(results.verdict, 'invalid', 'maelstrom/run gets the same verdict');
   assert.equal(readMaelstromOutcome(new RunFiles(maelstrom)).results.verdict, 'valid');

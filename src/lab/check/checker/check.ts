@@ -46,7 +46,7 @@ const optionKinds: OptionKinds<CheckOptions> = {
 export interface CheckResult {
   /** The worst verdict of all keys. */
   readonly verdict: Verdict;
-  /** Whether the `strict` option was set. */
+  /** Whether the errors of failed operations were checked. */
   readonly strict: boolean;
   /** The per-key results, in the history's key order. */
   readonly keys: readonly KeyResult[];
@@ -118,7 +118,7 @@ export function checkHistory(history: History, options: CheckOptions = {}): Chec
     );
   }
   checkOptionalOptions('checkHistory', options, optionKinds);
-  const { strict = false, maxConfigurations = defaultMaxConfigurations } = options;
+  const { strict = true, maxConfigurations = defaultMaxConfigurations } = options;
   const keys = history.keys.map((it) => checkKey(it, options, maxConfigurations));
   const operations = { ok: 0, fail: 0, info: 0, open: 0 };
   for (const key of history.keys) {

@@ -2,7 +2,6 @@
  * Assigns numbers to the client processes in a history, and counts the events of other processes, such as the nemesis.
  */
 
-import { normalizeName } from './event-fields.ts';
 import { MalformedHistory } from './history.ts';
 
 const nemesis = 'nemesis';
@@ -17,20 +16,6 @@ export class Clients {
   readonly #names = new Map<string, number>();
   readonly #others = new Map<string, number>();
   #hasNumbers = false;
-  #hasKills = false;
-
-  /**
-   * Whether the history records a node being killed. If all nodes then lose a key, only a strict check detects the
-   * loss.
-   */
-  get hasKills(): boolean {
-    return this.#hasKills;
-  }
-
-  /** Records the function name (`f`) of a fault event, to detect whether nodes were killed. */
-  noteFault(f: string): void {
-    if (normalizeName(f) === 'kill') this.#hasKills = true;
-  }
 
   /** The number of non-client events, by process name. */
   get others(): ReadonlyMap<string, number> {

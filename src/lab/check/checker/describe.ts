@@ -28,7 +28,7 @@ function summaryOf({ verdict, strict, keys, operations }: CheckResult): string {
   const count = operations.ok + operations.fail + operations.info + operations.open;
   const affected = keys.filter((it) => it.verdict === verdict).length;
   const keysText = plural(keys.length, 'key');
-  const operationsText = `${plural(count, 'operation')}${strict ? ', including the errors of failed ones' : ''}`;
+  const operationsText = `${plural(count, 'operation')}${strict ? '' : ', ignoring the errors of failed ones'}`;
   switch (verdict) {
     case 'valid':
       return `Linearizable: ${keysText}, ${operationsText}.`;

@@ -77,10 +77,7 @@ function opOf(event: EdnEvent, clients: Clients): Op | undefined {
   const fields = fieldsOf(event);
   const type = keywordField(fields, 'type', types, line);
   const process = clients.numberOf(processIn(fields, line), type === 'info', line);
-  if (process === undefined) {
-    clients.noteFault(nameIn(fields.get('f')) ?? '');
-    return undefined;
-  }
+  if (process === undefined) return undefined;
   return {
     line,
     index: integerField(fields, 'index'),

@@ -75,11 +75,7 @@ export function membersOf(text: string, line: number): Members {
 function eventOf(members: Members, clients: Clients, line: number): HistoryEvent | undefined {
   const type = enumField(members, 'type', types, line);
   const process = clients.numberOf(processOf(members, line), type === 'info', line);
-  if (process === undefined) {
-    const fault = members.get('f');
-    if (fault?.kind === 'string') clients.noteFault(fault.value);
-    return undefined;
-  }
+  if (process === undefined) return undefined;
   const f = enumField(members, 'f', functions, line);
   const key = members.get('key');
   if (type === 'invoke' && key === undefined) throw new MalformedHistory(line, 'missing key');

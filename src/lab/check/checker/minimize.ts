@@ -21,8 +21,6 @@ import type { RegisterRules } from './register.ts';
 
 /** The rules under which the history was checked, and the work limit for minimization. */
 export interface MinimizeOptions extends RegisterRules {
-  /** Must equal the `strict` option of the original check. */
-  readonly strict: boolean;
   /** The maximum total number of operations to check, summed over all candidate histories. */
   readonly maxWork?: number;
 }
@@ -62,7 +60,7 @@ const maxStartWrites = 200;
 export function minimize(
   history: KeyHistory,
   counterexample: Counterexample,
-  { maxWork = defaultMaxWork, ...rules }: MinimizeOptions,
+  { maxWork = defaultMaxWork, ...rules }: MinimizeOptions = {},
 ): MinimalPart {
   return new Minimizer(history, counterexample, rules, maxWork).run();
 }
@@ -124,7 +122,7 @@ class Minimizer {
       if (it.invoked.rank > endRank) return [];
       const isCompleted = it.completed !== undefined && it.completed.rank <= endRank;
       if (it.outcome === 'fail') {
-        return isCompleted && this.#rules.strict === true && it.observation !== undefined
+        return isCompleted && this.#rules.strict !== false && it.observation !== undefined
           ? [it]
           : [];
       }

@@ -3,7 +3,7 @@
  *
  * A register is absent unless an initial value is configured. A read returns its value, or null if it is absent, as in
  * Jepsen's model. A write sets the value. A successful cas found `from` and stored `to`. A failed operation has no
- * effect, but strict checking verifies its error against the register's value. An operation without a response may take
+ * effect, but its error must agree with the register's value. An operation without a response may take
  * effect at any time after its invocation, or never.
  */
 
@@ -20,7 +20,8 @@ export interface RegisterRules {
   /**
    * Whether definite failures must be right as well: a cas that failed with precondition-failed
    * found a value other than the one it expected, and a read or cas that failed with
-   * key-does-not-exist found none. Off by default, as in Jepsen's checker.
+   * key-does-not-exist found none. Default: true. Jepsen and Maelstrom ignore failures, and so
+   * accept a store that loses its keys.
    */
   readonly strict?: boolean;
   /** The initial value of every key, in the history's notation. By default, keys are initially absent. */
@@ -132,7 +133,7 @@ function preconditionOf(sees: readonly State[]): Precondition {
 
 function stepOf(operation: Operation, states: StateTable, rules: RegisterRules): Step | undefined {
   const { outcome } = operation;
-  if (outcome === 'fail') return rules.strict === true ? failureOf(operation, states) : undefined;
+  if (outcome === 'fail') return rules.strict === false ? undefined : failureOf(operation, states);
   switch (operation.f) {
     case 'read':
       // A read without a response has no effect and imposes no constraint.

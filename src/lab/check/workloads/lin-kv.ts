@@ -13,6 +13,7 @@ import type { ClientOperation, Completion } from '../../model/workload/client-op
 import type { Protocol, Workload } from '../../model/workload/workload.ts';
 import { checkHistory, describeResult } from '../checker/index.ts';
 import { asCheckerHistory } from './checker-history.ts';
+import { isInvalidOnlyByErrors, onlyErrorsNote } from './maelstrom-difference.ts';
 import { strictProtocol } from './strict-protocol.ts';
 import type {
   CheckContext,
@@ -108,12 +109,13 @@ export const linKvProtocol: Protocol<ClientOperation, Completion, Body> = strict
 
 function check(
   events: readonly ClientEvent[],
-  { strict, lineOf }: Pick<CheckContext, 'strict' | 'lineOf'>,
+  { lineOf }: Pick<CheckContext, 'lineOf'>,
 ): WorkloadResult {
   if (events.length === 0) return { verdict: 'valid', reasons: [], figures: {} };
-  const checked = checkHistory(asCheckerHistory(events, lineOf), { strict });
+  const checked = checkHistory(asCheckerHistory(events, lineOf));
   const { verdict } = checked;
   const reasons = verdict === 'valid' ? [] : [describeResult(checked)];
+  if (isInvalidOnlyByErrors(checked)) reasons.push(onlyErrorsNote);
   return { verdict, reasons, figures: {}, linearizability: checked };
 }
 

@@ -60,11 +60,6 @@ export interface SetUpRequest {
 export interface CheckContext {
   readonly nodes: readonly string[];
   readonly concurrency: number;
-  /**
-   * Whether to also verify the errors of failed operations, such as "key does not exist". This can be the only way to
-   * detect a node that loses its data when it is killed.
-   */
-  readonly strict: boolean;
   /** The models chosen by `--consistency-models`; empty without the flag. */
   readonly consistencyModels: readonly string[];
   /** The line of an event in history.jsonl, from 1. */

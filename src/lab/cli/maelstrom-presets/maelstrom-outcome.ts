@@ -25,7 +25,7 @@ export function readMaelstromOutcome(files: RunFiles): {
     const results = readResults(files);
     if (results === null) return { results: abortedResults('results.edn is missing'), findings };
     return {
-      results: withStrictCheck({ ...results, ...readHistory(files) }, files),
+      results: withErrorsChecked({ ...results, ...readHistory(files) }, files),
       findings: withExceptions(findings, results),
     };
   } catch (error) {
@@ -38,14 +38,15 @@ export function readMaelstromOutcome(files: RunFiles): {
 }
 
 /**
- * Rechecks a lin-kv history in strict mode if nodes were killed. Maelstrom ignores "key does not exist" errors, so it
+ * Rechecks a lin-kv history. Maelstrom ignores errors 20 and 22, so it
  * does not notice when all nodes lose a key.
  */
-function withStrictCheck(results: Results, files: RunFiles): Results {
+function withErrorsChecked(results: Results, files: RunFiles): Results {
   const text = results.verdict === 'valid' ? (files.text('history.edn') ?? '') : '';
-  if (!text.includes(':f :kill') || detectWorkload(text) !== linKv) return results;
-  if (checkHistory(readJepsenHistory(text), { strict: true }).verdict !== 'invalid') return results;
-  const reason = 'Maelstrom says valid, but it ignores errors 20 and 22, which show lost writes';
+  if (text === '' || detectWorkload(text) !== linKv) return results;
+  if (checkHistory(readJepsenHistory(text)).verdict !== 'invalid') return results;
+  const reason =
+    'Maelstrom says valid, but it ignores errors 20 and 22, which are not linearizable';
   return { ...results, verdict: 'invalid', reasons: [reason] };
 }
 

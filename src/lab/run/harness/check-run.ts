@@ -20,7 +20,6 @@ import {
 import {
   type Availability,
   type HarnessOptions,
-  isStrict,
   timeoutOf,
   type Verdict,
 } from './harness-options.ts';
@@ -56,7 +55,7 @@ export function checkRun(options: HarnessOptions, run: FinishedRun): CheckedRun 
     latencyMs: latency.meanMs,
     answersAlone: workload.answersAlone?.(consistencyModels) ?? false,
   });
-  const context = { nodes, concurrency, strict: isStrict(options), consistencyModels };
+  const context = { nodes, concurrency, consistencyModels };
   const judgement = checkWorkloadHistory(workload, events, context);
   const findings: Finding[] = [
     ...protocolViolations.slice(0, maxProtocolViolations).map(invalid),

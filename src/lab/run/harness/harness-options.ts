@@ -115,15 +115,6 @@ export function replacesClients({
   return workload.reusesClients !== true && !faults.some((kind) => kind !== 'partition');
 }
 
-/**
- * Whether to also verify the errors of failed operations ("key does not exist", "precondition failed"). This is the
- * only way to catch a node that loses all its data when it is killed, because its reads then fail instead of returning
- * stale values.
- */
-export function isStrict({ faults, play }: Pick<HarnessOptions, 'faults' | 'play'>): boolean {
-  return play === true || faults.includes('kill');
-}
-
 export function verdictLine({ verdict, claim }: HarnessResult, whereReasons: string): string {
   return verdict === 'valid'
     ? `VALID: ${claim}.`

@@ -47,7 +47,6 @@ import { describeFailover, inferLeaders, readLeaders, type TimedLeader } from '.
 import {
   type HarnessOptions,
   type HarnessResult,
-  isStrict,
   replacesClients,
   timeoutOf,
   verdictLine,
@@ -465,7 +464,7 @@ class Harness {
       history: checked?.judgement.verdict ?? null,
       figures,
       run: this.#directory.runName,
-      strict: isStrict(this.#options),
+      strict: true,
       loadSeconds: this.#loadSeconds,
       clientTimeoutMs: timeoutOf(this.#options),
       options: { workload: workload.name, ...others },

@@ -10,7 +10,6 @@ export interface HarnessResults {
   readonly reasons: readonly string[];
   /** The consistency checker's verdict, ignoring protocol and availability failures. Null if none was recorded. */
   readonly history: 'valid' | 'invalid' | 'unknown' | null;
-  readonly strict: boolean;
   /** The client timeout; null for runs of earlier versions, which did not record it. */
   readonly clientTimeoutMs: number | null;
   /** The run's message counts, or null if the run was aborted. */
@@ -38,7 +37,7 @@ export function readHarnessResults(files: RunFiles): HarnessResults | null {
     throw new RunFileError(`${path} is not valid JSON: ${(error as Error).message}`);
   }
   if (!isObject(json)) throw new RunFileError(`${path} is not an object`);
-  const { verdict, reasons = [], history, strict, statistics, options, clientTimeoutMs } = json;
+  const { verdict, reasons = [], history, statistics, options, clientTimeoutMs } = json;
   if (!verdicts.includes(verdict)) {
     throw new RunFileError(`${path}: invalid verdict: ${JSON.stringify(verdict)?.slice(0, 40)}`);
   }
@@ -54,7 +53,6 @@ export function readHarnessResults(files: RunFiles): HarnessResults | null {
     verdict: verdict as HarnessResults['verdict'],
     reasons,
     history: historyVerdict(history, reasons),
-    strict: strict === true,
     clientTimeoutMs: typeof clientTimeoutMs === 'number' ? clientTimeoutMs : null,
     statistics: isMessages(messages) ? { messages } : null,
     options: isOptions(options) ? { consistencyModels: [], ...options, ...actual } : null,

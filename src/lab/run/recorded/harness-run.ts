@@ -63,9 +63,8 @@ function readRun(files: RunFiles): RunRecord {
     concurrency,
     workload,
   });
-  const strict = results?.strict ?? events.some(({ f }) => f === 'kill');
   const { consistencyModels = [] } = results?.options ?? {};
-  const context = { nodes, concurrency, strict, consistencyModels };
+  const context = { nodes, concurrency, consistencyModels };
   const isEmpty = events.every(({ process }) => process === 'nemesis');
   const checkResult = isEmpty
     ? null

@@ -152,9 +152,6 @@ function recheck(
   const context = {
     nodes,
     concurrency: concurrency ?? 100 * Math.max(1, nodes.length),
-    // If nodes were killed, also verify "key does not exist" errors, as the harness does. Otherwise the loss of a key
-    // on all nodes would go undetected.
-    strict: events.some(({ process, f }) => process === 'nemesis' && f === 'kill'),
     consistencyModels: models,
   };
   return withPathInError(path, workload.name, () =>

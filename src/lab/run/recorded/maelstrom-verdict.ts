@@ -1,5 +1,6 @@
 /** Compares Maelstrom's verdict on a run with that of this project's checker. */
 
+import { onlyErrorsNote } from '../../check/workloads/maelstrom-difference.ts';
 import type {
   WorkloadDefinition,
   WorkloadResult,
@@ -39,7 +40,7 @@ export function combineVerdicts(
         historyVerdict,
         ours,
         workload,
-        checkResult?.linearizability?.strict === true,
+        checkResult?.reasons.includes(onlyErrorsNote) === true,
       ),
     );
   }
@@ -66,15 +67,15 @@ function mismatchWarning(
   theirs: 'valid' | 'invalid',
   ours: 'valid' | 'invalid',
   { validWord }: WorkloadDefinition,
-  isStrict: boolean,
+  isOnlyByErrors: boolean,
 ): string {
   const wordOf = (verdict: string): string =>
     validWord === undefined ? verdict : `${verdict === 'valid' ? '' : 'not '}${validWord}`;
   const why =
     validWord === undefined
       ? 'Some rules differ on purpose: see docs/testing/harness.md.'
-      : isStrict && ours === 'invalid'
-        ? 'Nodes were killed, so raftwright also checks errors 20 and 22, which Maelstrom ignores.'
+      : isOnlyByErrors
+        ? 'Only raftwright checks errors 20 and 22.'
         : 'One of them is wrong.';
   return `The two checkers differ: Maelstrom says that the history is ${wordOf(theirs)}, and raftwright says that it is ${wordOf(ours)}. ${why}`;
 }

@@ -114,7 +114,7 @@ export function checkRegisters(calls: readonly Call[]): Registers {
 export function minimalCounterexample({ keys }: CheckResult): CheckResult | null {
   for (const key of keys) {
     if (key.verdict !== 'invalid') continue;
-    const part: MinimalPart = minimize(key.history, key.counterexample, { strict: false });
+    const part: MinimalPart = minimize(key.history, key.counterexample);
     return checkHistory({ keys: [part.history] });
   }
   return null;

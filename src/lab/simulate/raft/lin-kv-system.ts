@@ -109,7 +109,7 @@ function createClients(
 
 function checkLinearizability({ events }: History): HistoryVerdict {
   if (events.length === 0) return { verdict: 'valid' };
-  const result = checkHistory(asCheckerHistory(events), { strict: true });
+  const result = checkHistory(asCheckerHistory(events));
   if (result.verdict === 'valid') return { verdict: 'valid' };
   const rule = 'what clients saw is linearizable';
   return { verdict: result.verdict, rule, detail: describeResult(result) };

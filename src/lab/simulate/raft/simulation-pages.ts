@@ -73,8 +73,7 @@ export class SimulationListener {
       checkerStatistics: {},
       validLabel: 'linearizable',
       answersAlone: false,
-      checked:
-        events.length === 0 ? null : checkHistory(asCheckerHistory(events), { strict: true }),
+      checked: events.length === 0 ? null : checkHistory(asCheckerHistory(events)),
       faults: findings.faults,
       roles: findings.roles,
       whyNoRoles: 'No node took a step.',

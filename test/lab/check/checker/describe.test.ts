@@ -38,8 +38,9 @@ Failed operations that would have written that value:
 The operations that completed before it are linearizable. One valid order, with the value
 after each operation:
 
-  process 0  write 1  lines 1–2    → 1
-  process 0  write 2  lines 3–6    → 2
+  process 0  write 1                           lines 1–2    → 1
+  process 0  write 2                           lines 3–6    → 2
+  process 1  cas 1 to 3 (precondition-failed)  lines 4–7    → 2
 
 Concurrent with it:
 

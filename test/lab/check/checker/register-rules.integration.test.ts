@@ -40,7 +40,9 @@ test('the ignoreNullReads option is equivalent to removing all reads of null', (
     const rest: History = {
       keys: history.keys.map((key) => ({
         ...key,
-        operations: key.operations.filter((it) => it.f !== 'read' || it.value !== null),
+        operations: key.operations.filter(
+          (it) => it.f !== 'read' || it.outcome !== 'ok' || it.value !== null,
+        ),
       })),
     };
     const { verdict } = checkHistory(history, { initialValue: '1', ignoreNullReads: true });

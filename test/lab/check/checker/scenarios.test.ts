@@ -226,8 +226,8 @@ for (const { title, diagram, verdict, strictVerdict } of scenarios) {
   const inStrictMode = strictVerdict === undefined ? '' : ` (${strictVerdict} in strict mode)`;
   test(`checkHistory returns ${verdict}${inStrictMode} for ${title}`, () => {
     const history = timeline(...diagram);
-    assert.equal(checkHistory(history).verdict, verdict);
-    assert.equal(checkHistory(history, { strict: true }).verdict, strictVerdict ?? verdict);
+    assert.equal(checkHistory(history, { strict: false }).verdict, verdict);
+    assert.equal(checkHistory(history).verdict, strictVerdict ?? verdict);
   });
 }
 

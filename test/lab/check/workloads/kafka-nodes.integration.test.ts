@@ -107,7 +107,7 @@ function historyOf(handle: (request: Body) => Body): ClientEvent[] {
 
 function check(events: readonly ClientEvent[], ...consistencyModels: readonly string[]) {
   const lineOf = ({ time }: ClientEvent): number => time + 1;
-  const context = { nodes: ['n0'], concurrency: 6, strict: false, consistencyModels, lineOf };
+  const context = { nodes: ['n0'], concurrency: 6, consistencyModels, lineOf };
   return kafka.check(events, context);
 }
 

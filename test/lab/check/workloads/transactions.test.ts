@@ -204,7 +204,6 @@ function check(
   return workload.check(history, {
     nodes: ['n0'],
     concurrency: 1,
-    strict: false,
     consistencyModels,
     lineOf: (event) => event.time + 1,
   });

@@ -49,7 +49,7 @@ class HistoryBuilder {
 
   check(name: string, consistencyModels: readonly string[] = []): WorkloadResult {
     const workload = findWorkload(name) ?? assert.fail(name);
-    const context = { nodes: ['n0', 'n1'], concurrency: 3, strict: false, consistencyModels };
+    const context = { nodes: ['n0', 'n1'], concurrency: 3, consistencyModels };
     return checkWorkloadHistory(workload, this.#history.events, context);
   }
 }

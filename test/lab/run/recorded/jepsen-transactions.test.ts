@@ -26,7 +26,7 @@ function verdictOn(
   text: string,
   workload: WorkloadDefinition = txnListAppend,
 ): { readonly verdict: string; readonly reasons: string } {
-  const context = { nodes: [], concurrency: 2, strict: false, consistencyModels: [] };
+  const context = { nodes: [], concurrency: 2, consistencyModels: [] };
   const { events, lines } = readHistoryEvents(text, workload.functions);
   const { verdict, reasons } = checkWorkloadHistory(workload, events, context, lines);
   return { verdict, reasons: reasons.join('\n') };

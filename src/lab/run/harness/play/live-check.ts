@@ -76,7 +76,7 @@ export class LiveCheck {
         ),
       }),
     );
-    const result = checkHistory({ keys }, { strict: true, maxConfigurations });
+    const result = checkHistory({ keys }, { maxConfigurations });
     const [checked] = result.keys;
     if (checked?.verdict !== 'invalid') return false;
     const { operation } = checked.counterexample;

@@ -93,14 +93,13 @@ export class Clients {
   /** @throws ViolationWithEvidence when the answers so far are not linearizable */
   checkLinearizability(): void {
     if (this.count === 0) return;
-    const strictOptions = { strict: true };
     const pairing = new Pairing();
     for (const event of this.#events) pairing.add(event);
-    const { keys } = checkHistory(pairing.finish(), strictOptions);
+    const { keys } = checkHistory(pairing.finish());
     const key = keys.find((it) => it.verdict === 'invalid');
     if (key === undefined) return;
     const { operation, possible, refused } = key.counterexample;
-    const { history } = minimize(key.history, key.counterexample, strictOptions);
+    const { history } = minimize(key.history, key.counterexample);
     const expected = `answers for key ${history.key} that a single copy of the store could have given`;
     const actual = `the answer to the ${operation.f} of c${operation.process} is inconsistent with every order of the requests. ${whyNot(operation, possible)}`;
     const callsOf = (operations: readonly Operation[]): Call[] =>

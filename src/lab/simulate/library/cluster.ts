@@ -46,6 +46,15 @@ export class Cluster implements ClusterConfig {
     }
   }
 
+  /** Starts a new server, and gives its address to the others. It is not a member yet. */
+  add(id: string): void {
+    const added = new Server(this, id, this.version);
+    this.addresses.set(id, id);
+    for (const { process } of this.servers) process?.network.addNode(id, id);
+    this.servers = [...this.servers, added];
+    added.start();
+  }
+
   /** The servers in random order. */
   shuffled(): Server[] {
     const servers: Server[] = [];

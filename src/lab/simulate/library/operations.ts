@@ -2,7 +2,7 @@
 
 import { resolve } from 'node:path';
 import type { Cluster } from './cluster.ts';
-import { dataDirectory, Server } from './server.ts';
+import { dataDirectory, type Server } from './server.ts';
 
 /** Crashes any number of servers, and some of them again while they start. */
 export async function crash(cluster: Cluster): Promise<void> {
@@ -114,12 +114,9 @@ export async function replace(
 ): Promise<void> {
   const id = `${old.id}+`;
   const remaining = cluster.servers.filter((server) => server !== old);
-  const added = new Server(cluster, id, cluster.version);
   old.crash();
-  cluster.addresses.set(id, id);
-  cluster.servers = [...remaining, added];
-  for (const { process } of remaining) process?.network.addNode(id, id);
-  added.start();
+  cluster.servers = remaining;
+  cluster.add(id);
   const voters = cluster.servers.map((server) => server.id);
   await cluster.retry(`${id} is a voter`, (node) => node.changeMembership(voters), remaining);
 }

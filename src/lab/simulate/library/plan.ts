@@ -2,7 +2,7 @@
 
 import type { Rng } from '../store/rng.ts';
 
-/** The steps that a run can take. Each names a function in operations.ts, upgrades.ts, disasters.ts or bugs.ts. */
+/** The steps that a run can take. Each names a function in operations.ts, upgrades.ts, membership.ts, disasters.ts or bugs.ts. */
 export const stepNames = [
   'crash',
   'restart',
@@ -21,6 +21,10 @@ export const stepNames = [
   'largeState',
   'wrongState',
   'mtuBlackHole',
+  'unsafeRemoval',
+  'wipeLearner',
+  'removeRejoining',
+  'wipeFounder',
 ] as const;
 
 export type StepName = (typeof stepNames)[number];
@@ -29,6 +33,10 @@ export interface Plan {
   readonly nodeCount: number;
   /** Whether one initial member starts long after the others. */
   readonly hasLateNode: boolean;
+  /** Whether the cluster begins with one node, to which the others are added. */
+  readonly grows: boolean;
+  /** The option of all nodes. It must not affect their roles. */
+  readonly rejoinAs: 'voter' | 'learner';
   /** The initial state machine version, or 0 for an unversioned state machine. */
   readonly version: number;
   /** The format of snapshots: see machine.ts. */
@@ -59,5 +67,7 @@ export function drawPlan(rng: Rng): Plan {
     latencyMs: rng.pick([1, 5, 20]),
     diskMs: rng.pick([0, 2, 20]),
     steps: rng.times(4, () => rng.pick(stepNames)),
+    grows: rng.chance(0.3),
+    rejoinAs: rng.pick(['voter', 'voter', 'learner']),
   };
 }

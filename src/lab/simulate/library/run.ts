@@ -8,6 +8,7 @@ import * as bugs from './bugs.ts';
 import { Clients } from './clients.ts';
 import { Cluster } from './cluster.ts';
 import * as disasters from './disasters.ts';
+import * as membership from './membership.ts';
 import * as operations from './operations.ts';
 import { drawPlan, type Plan } from './plan.ts';
 import * as upgrades from './upgrades.ts';
@@ -21,7 +22,7 @@ export interface LibraryResult {
   readonly acknowledged: number;
 }
 
-const steps = { ...operations, ...upgrades, ...disasters, ...bugs };
+const steps = { ...operations, ...upgrades, ...membership, ...disasters, ...bugs };
 
 /** The time between two requests, in milliseconds. */
 const requestIntervalMs = 70;
@@ -58,16 +59,19 @@ export async function simulateLibrary(
 async function runSteps(world: World, clients: Clients): Promise<void> {
   const { plan, rng } = world;
   const nodes = Array.from({ length: plan.nodeCount }, (_, at) => `n${at + 1}`);
-  let cluster = new Cluster(world, clients, nodes, { version: plan.version, build: 0 });
+  const founders = plan.grows ? nodes.slice(0, 1) : nodes;
+  let cluster = new Cluster(world, clients, founders, { version: plan.version, build: 0 });
   world.clock.every(requestIntervalMs, () => {
-    const { node } = rng.pick(cluster.servers);
-    if (node !== null) void clients.send(rng.pick(['read', 'write']), node, cluster);
+    const { node, getsRequests } = rng.pick(cluster.servers);
+    if (node !== null && getsRequests)
+      void clients.send(rng.pick(['read', 'write']), node, cluster);
   });
-  if (plan.hasLateNode) {
+  if (plan.hasLateNode && !plan.grows) {
     await cluster.start(cluster.shuffled().slice(1));
     await world.until('live', 'a quorum commits a command', () => cluster.audit.committedCount > 0);
   }
   await cluster.start();
+  if (plan.grows) await membership.grow(cluster, nodes.slice(1));
   for (const name of plan.steps) {
     await world.sleepUpTo(3000);
     world.log(`step: ${name}`);

@@ -61,6 +61,8 @@ export class Server {
   backup: string | null;
   /** Whether the server runs a fixed state machine, without the injected snapshot bugs. */
   isFixed = false;
+  /** Whether clients send requests to this server. */
+  getsRequests = true;
   /** Matches the errors with which the node is currently allowed to stop. Null if no failure is expected. */
   expectedFailure: RegExp | null = null;
   readonly #cluster: ClusterConfig;
@@ -146,12 +148,14 @@ export class Server {
     });
     const node = await world.startNode(host, this.#optionsOf(process));
     process.node = node;
-    this.#cluster.onStarted(node);
+    if (this.getsRequests) this.#cluster.onStarted(node);
     const onReady = (): void => {
       const { count } = process.holder.state;
       const what = `${this.id} is ready with ${count} commands`;
       process.isReady = true;
       world.log(what);
+      // A wiped sole initial member cannot know of its cluster. `wipeFounder` checks that it catches up later.
+      if (!this.getsRequests) return;
       world.check(
         'ready',
         count >= committedCount,
@@ -182,7 +186,7 @@ export class Server {
       clock,
       network,
       seed: rng.seed(),
-      rejoinAs: 'voter',
+      rejoinAs: plan.rejoinAs,
       metrics: { registry, version: '1' },
       storage: { directory: dataDirectory, segmentBytes: 8192 },
       settings: { snapshotEntries: plan.snapshotEntries, trailingEntries: 20 },

@@ -19,6 +19,9 @@ export const rules = {
   linearizable: 'the history is linearizable',
   live: 'the cluster serves requests after the faults end',
   blackHole: 'an MTU black hole at one node stops no other, and fails its readiness check',
+  quorum: 'a membership change leaves a working majority',
+  roles: 'only an operator changes the role of a node',
+  single: 'a wiped initial member returns to its cluster',
   prompt: 'commands complete soon after the last fault',
 } as const;
 

@@ -21,6 +21,13 @@ for (const [seed, step] of stepNames.entries()) {
   });
 }
 
+for (const step of ['wipeFounder', 'wipe', 'removeRejoining'] as const) {
+  test(`the library simulation finds no violation in the ${step} step of a grown cluster`, async () => {
+    const plan = { steps: [step], grows: true, rejoinAs: 'learner' } as const;
+    assert.deepEqual((await simulateLibrary(1, plan)).violations, []);
+  });
+}
+
 test('raftwright simulate --library finds no violation in random plans', async () => {
   const count = isDeep ? 200 : 15;
   const args = ['simulate', '--library', '--seeds', `${count}`, '--json'];

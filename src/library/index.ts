@@ -35,7 +35,7 @@
  * docs/library/start.md has the details. Types from lower layers are exported as types only.
  */
 
-export type { RejoinRole } from '../cluster/identity/handshake.ts';
+export type { RejoinRole } from '../cluster/identity/former-roles.ts';
 export type { Standing } from '../cluster/identity/identity-tracker.ts';
 export type { Checkpoint, Gate, GatedConnection } from '../cluster/transport/gate.ts';
 export { LocalNetwork, type LocalNetworkOptions } from '../cluster/transport/local-network.ts';

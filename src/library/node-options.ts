@@ -1,7 +1,7 @@
 /** The options of a node, their defaults, and the name of its cluster. */
 
 import { createHash } from 'node:crypto';
-import type { RejoinRole } from '../cluster/identity/handshake.ts';
+import type { RejoinRole } from '../cluster/identity/former-roles.ts';
 import type { Standing } from '../cluster/identity/identity-tracker.ts';
 import type { Network } from '../cluster/transport/network.ts';
 import type { StateMachine } from '../machine/machine.ts';
@@ -35,10 +35,14 @@ export interface NodeOptions<Command, Query, Result, Snapshot> {
    * membership changes are in the log, so do not change this list.
    */
   readonly nodes: readonly string[];
-  /** Set this for a node that is not in `nodes` and waits to become a member. Default: false. */
+  /**
+   * Whether the cluster already exists, so that this node never bootstraps one. Required for a node that is not in `nodes`.
+   * An initial member may set it after its first start, if it has a directory and `TcpNetwork`. Default: false.
+   */
   readonly isJoining?: boolean;
   /**
-   * Lets a node whose directory was wiped or rolled back replace its previous incarnation, and rejoin in this role. A
+   * Lets a node whose directory was wiped or rolled back replace its previous incarnation, and rejoin in the role
+   * that it had. The value decides the role only while a node of an earlier release leads. A
    * majority must agree, and the previous incarnation must have stopped responding. Requires a directory and
    * `TcpNetwork`. By default, such a node is excluded until it is removed and added again.
    *

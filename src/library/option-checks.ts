@@ -1,5 +1,6 @@
 /** Validates the names, types and values of a node's options, including nested ones. */
 
+import { TcpNetwork } from '../cluster/transport/index.ts';
 import {
   checkOptionTypes,
   describeValue,
@@ -102,10 +103,13 @@ export function checkOptions<C, Q, R, S>(options: NodeOptions<C, Q, R, S>): void
   }
   checkNames('nodes', nodes);
   checkNames('id', [id]);
-  if (nodes.includes(id) === isJoining) {
+  // Only the identity guard can keep an initial member from bootstrapping.
+  const hasGuard =
+    network instanceof TcpNetwork && typeof storage === 'object' && 'directory' in storage;
+  if (nodes.includes(id) === isJoining && !(isJoining && hasGuard)) {
     throw new TypeError(
       isJoining
-        ? `${id} is listed in nodes, so it is an initial member: omit isJoining`
+        ? `${id} is listed in nodes, so it is an initial member: omit isJoining, or use a directory and TcpNetwork`
         : `nodes [${nodes.join(', ')}] does not include this node, ${id}. To add it ` +
             'to a running cluster, set isJoining: true',
     );

@@ -268,7 +268,7 @@ export class RaftNode<Command, Query, Result> {
    * it resolves, the old voters are no longer needed.
    *
    * @throws OperationError, with the reason `invalid` when the leader's network has no address for
-   * a new member
+   * a new member, or a majority of the new voters does not respond
    */
   async changeMembership(
     voters: readonly string[],

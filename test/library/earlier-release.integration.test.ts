@@ -1,6 +1,7 @@
 /** Compatibility of this version with the nodes, directories and backups of 0.5.0 to 0.7.0. */
 
 import assert from 'node:assert/strict';
+import { rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import * as current from '../../src/library/index.ts';
@@ -67,6 +68,26 @@ for (const [version, library] of Object.entries({
     const downgraded = await cluster.start('a', overrides);
     assert.equal(await downgraded.query(null, longTimeout), 6);
     assert.deepEqual(divergences, []);
+  });
+}
+
+for (const [leader, upgraded] of [
+  ['an upgraded', 'ac'],
+  ['a 0.6.0', 'c'],
+] as const) {
+  test(`a wiped voter rejoins during an upgrade, under ${leader} leader`, async (t) => {
+    const cluster = new TcpCluster(t, () => ({ ...options(), rejoinAs: 'voter' as const }));
+    cluster.library = previous;
+    await cluster.bootstrap(note);
+    await cluster.nodeOf('c').stop();
+    await rm(join(cluster.root, 'c'), { recursive: true });
+    cluster.library = upgraded.includes('a') ? current : previous;
+    const preferred = await cluster.start('a', { settings: { priority: 1 } });
+    await until('a leads', () => preferred.leader === 'a');
+    cluster.library = current;
+    const wiped = await cluster.start('c');
+    await wiped.ready;
+    assert.deepEqual(wiped.status().membership.voters.toSorted(), ['a', 'b', 'c']);
   });
 }
 

@@ -17,7 +17,8 @@ import {
 } from '../../raft/index.ts';
 import { responseTimeoutFor } from '../../raft/timing/links.ts';
 import { defaultTickMs } from '../../replica/index.ts';
-import type { Handshake, PeerHandshakes, RejoinRole } from './handshake.ts';
+import type { RejoinRole } from './former-roles.ts';
+import type { Handshake, PeerHandshakes } from './handshake.ts';
 import { commitPosition, committedMembership, hasMember, membershipOf } from './positions.ts';
 import {
   type Binding,
@@ -119,14 +120,17 @@ export interface MembershipChange {
 /**
  * Returns the next membership change for a node that asks to replace its previous incarnation, or null. The leader
  * first removes the member. Once the removal is committed and the name is vacant, it adds the member again.
+ *
+ * @param role the role to restore, or null if the node must not return
  */
 export function nextRejoinChange(
   record: ClusterRecord,
   core: RaftView,
   node: NodeId,
   { loss, rejoinsAs, directory, cluster }: Handshake,
+  role: RejoinRole | null,
 ): MembershipChange | null {
-  if (rejoinsAs === null || core.role.kind !== 'leader') return null;
+  if (rejoinsAs === null || role === null || core.role.kind !== 'leader') return null;
   const membership = membershipOf(core);
   const voters = membership.voters.filter((it) => it !== node);
   const learners = membership.learners.filter((it) => it !== node);
@@ -147,7 +151,7 @@ export function nextRejoinChange(
     return isSilent && hasMember(node)(membership) ? { voters, learners } : null;
   }
   const isReleased = generation > 0 && (holder === null || holder === directory);
-  if (!isReleased || hasRole(membership, node, rejoinsAs)) return null;
-  if (rejoinsAs === 'voter') return { voters: [...voters, node], learners };
+  if (!isReleased || hasRole(membership, node, role)) return null;
+  if (role === 'voter') return { voters: [...voters, node], learners };
   return { voters, learners: [...learners, node] };
 }

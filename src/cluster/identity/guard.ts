@@ -10,7 +10,8 @@
  * - Nodes exchange these records when they connect (handshake.ts). Raft messages are delivered only between directories
  *   that the same cluster has admitted (admission.ts) and that have lost no data (rejections.ts).
  *
- * A node with corrupt files needs the cluster's approval before it quarantines them (repair-approval.ts).
+ * A node with corrupt files needs the cluster's approval before it quarantines them (repair-approval.ts). A member
+ * that rejoins gets the role that it had (former-roles.ts).
  *
  * Kafka's KIP-853 also identifies a voter by its directory. docs/internals/identity.md lists the undetectable cases.
  */
@@ -21,20 +22,35 @@ import type { ScrubStep } from '../../persistence/integrity/file-damage.ts';
 import type { StoredLog } from '../../persistence/log-store.ts';
 import { markLogForDiscard } from '../../persistence/open-store.ts';
 import { asNodeId, hasQuorum, membersOf, type NodeId, type RaftView } from '../../raft/index.ts';
-import type { Cancel, Clock, Observer, PeerMessage, Replica } from '../../replica/index.ts';
+import type {
+  Cancel,
+  Clock,
+  ControlOutcome,
+  Observer,
+  PeerMessage,
+  Replica,
+} from '../../replica/index.ts';
 import type { Checkpoint, Gate, GatedConnection } from '../transport/gate.ts';
+import { type MembershipChange, nextRejoinChange } from './admission.ts';
 import { Checkpoints, type GuardCheckpoint, type SentHandshake } from './checkpoints.ts';
-import type { Handshake, RejoinRole } from './handshake.ts';
+import type { RejoinRole } from './former-roles.ts';
+import type { Handshake, PeerHandshakes } from './handshake.ts';
 import { HealthTracker } from './health-tracker.ts';
 import { IdentityTracker, type Standing } from './identity-tracker.ts';
-import { committedMembership, membershipOf } from './positions.ts';
+import { committedMembership, localPosition, membershipOf } from './positions.ts';
 import type { ClusterRecord } from './record.ts';
 import { describePendingApproval, isIntact, type RepairApproval } from './repair-approval.ts';
-import { type GuardState, readState, StateSaver } from './state-file.ts';
+import { emptyState, type GuardState, readState, StateSaver } from './state-file.ts';
+
+/** A peer that the guard has rejected, because it belongs to another cluster or history. */
+export interface ForeignPeer {
+  readonly reason: string;
+  readonly cluster: ClusterRecord | null;
+}
 
 export interface GuardOptions {
   readonly node: string;
-  /** The initial members of the cluster. */
+  /** The nodes that may bootstrap the cluster. */
   readonly initialNodes: readonly string[];
   /** The node's directory. */
   readonly disk: Disk;
@@ -47,8 +63,15 @@ export interface GuardOptions {
    * same backup. Such a node is rejected instead of replacing a member.
    */
   readonly onBackupObsolete?: () => void;
-  /** The role in which the node rejoins after data loss. If null, it waits for an operator. */
+  /** The role that the node requests after data loss: see `Handshake`. If null, it waits for an operator. */
   readonly rejoinsAs: RejoinRole | null;
+  /**
+   * Returns the role in which a rejoining peer is added again, or null if an operator has removed it. Set it if the
+   * state machine keeps the member list. Otherwise operators must change the membership through the guard.
+   */
+  readonly returningRole?: (peer: string) => RejoinRole | null;
+  /** Called when a foreign peer is rejected, and with null when a peer is not foreign. */
+  readonly onPeerChecked?: (peer: string, foreign: ForeignPeer | null) => void;
   /** Whether the OS chose this node's port, so that the node's former peers, if any, do not know its address. */
   readonly hasRandomPort?: boolean;
   /** Called when the admission status or the set of member names changes. */
@@ -88,7 +111,9 @@ export class Guard implements Gate {
   #core: RaftView | null = null;
   #replica: Pick<Replica<never, never, never>, 'changeMembership'> | null = null;
   #isRunning = false;
-  #isChangingMembership = false;
+  /** The number of membership changes in progress, by operators or for a rejoin. */
+  #pendingChanges = 0;
+  #isAbandoned = false;
   #hasSaveFailed = false;
   #ticks = 0;
   /** The version of this node's latest handshake, and the result of `urgentPart` for it. */
@@ -160,9 +185,43 @@ export class Guard implements Gate {
     this.#cancelReconcile();
     const { tracker, saver } = this.#loadedComponents;
     tracker.recordProgress(this.#core);
-    // The log must be empty before the directory belongs to the cluster.
-    if (tracker.stateWithoutBackup !== null) await markLogForDiscard(this.#options.disk);
-    await saver.saveLast(tracker.stateWithoutBackup ?? tracker.state);
+    const stateWithoutLog = this.#isAbandoned ? emptyState : tracker.stateWithoutBackup;
+    // The log must be empty before the directory joins or leaves a cluster.
+    if (stateWithoutLog !== null) await markLogForDiscard(this.#options.disk);
+    await saver.saveLast(stateWithoutLog ?? tracker.state);
+  }
+
+  /** Makes `close` discard the log and the cluster record. The log must be unused: see lone-founder.ts. */
+  abandonCluster(): void {
+    this.#isAbandoned = true;
+  }
+
+  /** Changes the membership for an operator. No rejoin that began earlier can undo the change. */
+  async changeMembership(
+    voters: readonly NodeId[],
+    learners: readonly NodeId[],
+  ): Promise<ControlOutcome> {
+    if (this.#core === null) return { kind: 'stopped' };
+    const { term, index } = localPosition(this.#core);
+    return await this.#change({ voters, learners }, (outcome) => {
+      const hasFailed = outcome.kind === 'refused' && outcome.refusal.definite;
+      if (hasFailed || !this.#isRunning) return;
+      this.#loadedComponents.tracker.recordOperatorChange({ term, index: index + 1 });
+      this.#reconcile();
+    });
+  }
+
+  async #change(
+    { voters, learners }: MembershipChange,
+    onOutcome: (outcome: ControlOutcome) => void = () => {},
+  ): Promise<ControlOutcome> {
+    this.#pendingChanges++;
+    const outcome = (await this.#replica?.changeMembership(voters, learners)) ?? {
+      kind: 'stopped',
+    };
+    onOutcome(outcome);
+    this.#pendingChanges--;
+    return outcome;
   }
 
   /** Verifies cluster.json, and rewrites it if it is corrupt. Finish iterating before calling `close`. */
@@ -315,8 +374,9 @@ export class Guard implements Gate {
       handshake !== null && checkpoint.peerHandshake?.version === handshake.version;
     checkpoint.peerHandshake = handshake;
     if (!hasOnlyMarks) tracker.recordProgress(this.#core);
+    const mismatch = this.#checkCluster(checkpoint.peer, handshake);
     const refusal =
-      tracker.clusterMismatch(checkpoint.peer, handshake) ??
+      mismatch ??
       this.#checkpoints.resolveDuplicates(checkpoint) ??
       tracker.recordHandshake(checkpoint.peer, handshake, this.#core);
     if (refusal === null) {
@@ -328,6 +388,14 @@ export class Guard implements Gate {
     this.#checkpoints.delete(checkpoint);
     this.#reconcile();
     throw new Error(refusal);
+  }
+
+  /** Returns why a peer is not part of this node's cluster, or null, and reports the result. */
+  #checkCluster(peer: string, handshake: Handshake | null): string | null {
+    const reason = this.#loadedComponents.tracker.clusterMismatch(peer, handshake);
+    const foreign = reason === null ? null : { reason, cluster: handshake?.cluster ?? null };
+    this.#options.onPeerChecked?.(peer, foreign);
+    return reason;
   }
 
   #reconcileAfter(ms: number): void {
@@ -355,11 +423,13 @@ export class Guard implements Gate {
       handshakes = this.#checkpoints.handshakes();
     }
     if (tracker.isNotifyingRemovedMember) this.#reconcileAfter(removalPollMs);
+    if (core !== null && this.#pendingChanges === 0 && !this.#options.returningRole)
+      tracker.noteFormerRoles(handshakes, core);
     const isUrgent = !isTick && urgentPart(tracker.state) !== urgentPart(saver.saved);
     if (isTick || (isUrgent && !this.#hasSaveFailed)) saver.save(tracker.state);
     this.#health.update(handshakes, tracker, core);
     this.#updateCheckpoints(isTick);
-    for (const [peer, handshake] of handshakes) if (handshake) this.#advanceRejoin(peer, handshake);
+    this.#advanceRejoins(handshakes);
     this.#report();
     if (tracker.stateWithoutBackup !== null && this.#replica !== null)
       this.#options.onBackupObsolete?.();
@@ -370,11 +440,10 @@ export class Guard implements Gate {
    * any cluster, and it must not bind a name to the directory of such a peer.
    */
   #rejectOtherClusters(): void {
-    const { tracker } = this.#loadedComponents;
     for (const checkpoint of this.#checkpoints) {
       const { peer, peerHandshake, connection } = checkpoint;
       if (peerHandshake === undefined) continue;
-      const refusal = tracker.clusterMismatch(peer, peerHandshake);
+      const refusal = this.#checkCluster(peer, peerHandshake);
       if (refusal === null) continue;
       this.#checkpoints.delete(checkpoint);
       connection.refuse(refusal);
@@ -413,19 +482,24 @@ export class Guard implements Gate {
     return { version, text: JSON.stringify({ version, ...handshake }) };
   }
 
-  #advanceRejoin(peer: string, handshake: Handshake): void {
-    if (this.#isChangingMembership || this.#replica === null || this.#core === null) return;
-    const change = this.#loadedComponents.tracker.nextRejoinChange(
-      asNodeId(peer),
-      handshake,
-      this.#core,
-    );
-    if (change === null) return;
-    this.#isChangingMembership = true;
-    // If the membership change is rejected, the next tick retries it.
-    void this.#replica.changeMembership(change.voters, change.learners).then(() => {
-      this.#isChangingMembership = false;
-    });
+  #advanceRejoins(handshakes: PeerHandshakes): void {
+    const { tracker, saver } = this.#loadedComponents;
+    const [core, cluster] = [this.#core, this.cluster];
+    if (this.#pendingChanges > 0 || core === null || cluster === null) return;
+    const { returningRole = (peer) => tracker.returningRole(peer, handshakes, core, saver.saved) } =
+      this.#options;
+    for (const [peer, handshake] of handshakes) {
+      if (!handshake?.rejoinsAs) continue;
+      const change = nextRejoinChange(
+        cluster,
+        core,
+        asNodeId(peer),
+        handshake,
+        returningRole(peer),
+      );
+      // If the membership change is rejected, the next tick retries it.
+      if (change !== null) return void this.#change(change);
+    }
   }
 
   #report(): void {

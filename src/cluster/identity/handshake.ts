@@ -1,11 +1,9 @@
 /** The identity handshake, which a node sends when it connects and again whenever its contents change. */
 
 import { check, count, type Fields, flag, object } from '../../raft/parsing/fields.ts';
+import type { FormerRole, FormerRoles, RejoinRole } from './former-roles.ts';
 import type { TermRecord } from './history.ts';
 import type { Binding, ClusterRecord, Position } from './record.ts';
-
-/** The role in which a node asks to rejoin its cluster after it has lost its data. */
-export type RejoinRole = 'voter' | 'learner';
 
 /**
  * What a data directory holds before it belongs to a cluster that has a cluster ID:
@@ -58,8 +56,13 @@ export interface Handshake extends FileHealth {
    * Raft messages are blocked.
    */
   readonly mayRejoin: boolean;
-  /** The role in which the node is asking to rejoin after data loss; null if it is not asking to rejoin. */
+  /**
+   * The node's configured role while it asks to rejoin after data loss; otherwise null. A leader that keeps
+   * `formerRoles` uses those instead of this role.
+   */
   readonly rejoinsAs: RejoinRole | null;
+  /** The roles that the node has persisted. Null if it keeps none, as in a repair request or an earlier version. */
+  readonly formerRoles: FormerRoles | null;
 }
 
 /** The latest handshake of each connected peer; null for a peer that sends none, as versions before 0.3.0 do. */
@@ -95,6 +98,7 @@ export function parseHandshake(json: string): Handshake {
     loss: nullableStringField(fields, 'loss'),
     mayRejoin: flag(fields, 'mayRejoin'),
     rejoinsAs,
+    formerRoles: parseFormerRoles(fields['formerRoles'] ?? null),
     ...parseHealth(fields),
   };
 }
@@ -120,6 +124,22 @@ function parseHealth(fields: Fields): FileHealth {
     checked: stringArrayField(fields, 'checked'),
     consents: stringArrayField(fields, 'consents'),
   };
+}
+
+function parseFormerRoles(value: unknown): FormerRoles | null {
+  if (value === null) return null;
+  const fields = object(value, 'formerRoles');
+  return {
+    changedAt: parsePosition(object(fields['changedAt'], 'changedAt')),
+    roles: objectArrayField(fields, 'roles').map(parseFormerRole),
+  };
+}
+
+function parseFormerRole(fields: Fields): FormerRole {
+  const { role } = fields;
+  check(role === 'voter' || role === 'learner', 'role must be "voter" or "learner"');
+  const notedAt = parsePosition(object(fields['notedAt'], 'notedAt'));
+  return { node: stringField(fields, 'node'), role, notedAt };
 }
 
 function parseRecord(value: unknown): ClusterRecord {

@@ -1,30 +1,32 @@
 /** The state and decision logic of the identity guard, without timers or I/O. */
 
 import type { StoredLog } from '../../persistence/log-store.ts';
-import type { NodeId, RaftView } from '../../raft/index.ts';
+import { hasQuorum, type RaftView } from '../../raft/index.ts';
 import type { PeerMessage, PeerMessageKind } from '../../replica/index.ts';
-import {
-  admittedBindings,
-  hasRole,
-  type MembershipChange,
-  newClaims,
-  nextRejoinChange,
-  releasedBindings,
-} from './admission.ts';
+import { admittedBindings, hasRole, newClaims, releasedBindings } from './admission.ts';
 import { ClusterJoiner, type PeerView } from './cluster-joiner.ts';
+import {
+  type FormerRoles,
+  formerRoleOf,
+  mergeFormerRoles,
+  noFormerRoles,
+  type RejoinRole,
+  withFormerRole,
+} from './former-roles.ts';
 import {
   type Contents,
   type FileHealth,
   type Handshake,
   type PeerHandshakes,
-  type RejoinRole,
   runsWithoutIdentity,
 } from './handshake.ts';
 import {
   committedMembership,
   durablePosition,
+  hasMember,
   lastPosition,
   localPosition,
+  membershipOf,
   withProgress,
 } from './positions.ts';
 import {
@@ -238,11 +240,12 @@ export class IdentityTracker {
       this.#setCluster(this.state.cluster);
     }
     this.recordProgress(core);
-    const { cluster, isRejoining } = this.state;
+    this.#learnFormerRoles(handshakes);
+    const { cluster, isRejoining, formerRoles } = this.state;
     const { kind } = this.admissionStatus(core);
-    const role = this.#rejoinsAs;
     this.isNotifyingRemovedMember = false;
-    if (kind === 'lost' && role !== null) this.state = { ...this.state, isRejoining: true };
+    if (kind === 'lost' && this.#rejoinsAs !== null)
+      this.state = { ...this.state, isRejoining: true };
     if (kind !== 'admitted' || cluster === null || saved.cluster === null || core === null) return;
     const decided =
       core.role.kind === 'leader'
@@ -253,8 +256,13 @@ export class IdentityTracker {
     // The node counts as rejoining until the cluster has left the joint configuration. Until then, a quorum still
     // requires a majority of the old voters, and this node is not one of them.
     const committed = committedMembership(core);
+    // If an operator has voided the former role, any role will do.
+    const role = formerRoles
+      ? (formerRoleOf(formerRoles, this.#node) ?? 'learner')
+      : this.#rejoinsAs;
     if (
       role === null ||
+      this.#rejoinsAs === null ||
       (hasRole(committed, this.#node, role) && committed.outgoing.length === 0)
     ) {
       this.state = { ...this.state, isRejoining: false };
@@ -281,9 +289,59 @@ export class IdentityTracker {
     ];
   }
 
-  nextRejoinChange(peer: NodeId, handshake: Handshake, core: RaftView): MembershipChange | null {
-    const { cluster } = this.state;
-    return cluster === null ? null : nextRejoinChange(cluster, core, peer, handshake);
+  #learnFormerRoles(handshakes: PeerHandshakes): void {
+    const id = this.state.cluster?.id;
+    for (const handshake of handshakes.values()) {
+      const { formerRoles, cluster } = handshake ?? {};
+      const isKnown =
+        formerRoles && (formerRoles.roles.length > 0 || formerRoles.changedAt.term > 0);
+      if (isKnown && id !== undefined && cluster?.id === id) this.#addFormerRoles(formerRoles);
+    }
+  }
+
+  #addFormerRoles(added: FormerRoles): void {
+    const formerRoles = mergeFormerRoles(this.state.formerRoles ?? noFormerRoles, added);
+    this.state = { ...this.state, formerRoles };
+  }
+
+  /** Voids the former roles that were noted before an operator's membership change. */
+  recordOperatorChange(changedAt: Position): void {
+    this.#addFormerRoles({ changedAt, roles: [] });
+  }
+
+  /** On the leader, notes the role of each member that has lost its data and asks to rejoin. */
+  noteFormerRoles(handshakes: PeerHandshakes, core: RaftView): void {
+    const membership = membershipOf(core);
+    const isSettled = membership === committedMembership(core) && membership.outgoing.length === 0;
+    if (core.role.kind !== 'leader' || !isSettled) return;
+    for (const [peer, handshake] of handshakes) {
+      if (!handshake?.loss || handshake.rejoinsAs === null || !hasMember(peer)(membership))
+        continue;
+      const known = this.state.formerRoles ?? noFormerRoles;
+      this.#addFormerRoles(withFormerRole(known, peer, membership, localPosition(core)));
+    }
+  }
+
+  /**
+   * Returns the role in which a peer may return, or null. A member's role counts only once a majority has persisted it,
+   * so that any later leader can complete the repair.
+   */
+  returningRole(
+    peer: string,
+    handshakes: PeerHandshakes,
+    core: RaftView,
+    saved: GuardState,
+  ): RejoinRole | null {
+    const role = formerRoleOf(this.state.formerRoles, peer);
+    if (!handshakes.get(peer)?.loss) return role;
+    const hasSaved = (voter: string): boolean => {
+      if (voter === core.id) return formerRoleOf(saved.formerRoles, peer) === role;
+      const handshake = handshakes.get(voter);
+      if (!handshake || !this.trusts(voter, handshake)) return false;
+      // Count a voter whose version keeps no roles, because it would block every repair during an upgrade.
+      return handshake.formerRoles === null || formerRoleOf(handshake.formerRoles, peer) === role;
+    };
+    return hasQuorum(membershipOf(core), hasSaved) ? role : null;
   }
 
   /**
@@ -320,6 +378,7 @@ export class IdentityTracker {
       loss: admissionStatus.kind === 'lost' ? admissionStatus.reason : null,
       mayRejoin: this.#rejoinsAs !== null,
       rejoinsAs: this.state.isRejoining && isClusterCertain ? this.#rejoinsAs : null,
+      formerRoles: saved.formerRoles ?? noFormerRoles,
     };
   }
 }

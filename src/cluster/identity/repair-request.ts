@@ -102,6 +102,7 @@ export class RepairRequest implements Gate {
       loss: damage,
       mayRejoin: true,
       rejoinsAs: null,
+      formerRoles: null,
       damage,
       isUnreadable: false,
       voters: [],

@@ -7,6 +7,7 @@ import { compareFile, replaceSmallFile } from '../../persistence/integrity/small
 import type { Corruption } from '../../persistence/log/log-reading.ts';
 import { readRequiredFile, StoreRefusal } from '../../persistence/refusal.ts';
 import type { Pledge } from './bootstrap.ts';
+import type { FormerRoles } from './former-roles.ts';
 import type { ClusterRecord } from './record.ts';
 
 export interface GuardState {
@@ -14,6 +15,8 @@ export interface GuardState {
   readonly pledge: Pledge | null;
   /** Whether the node has asked to rejoin after data loss, and has not regained its role as voter or learner yet. */
   readonly isRejoining: boolean;
+  /** Absent until a leader has noted a role or an operator's membership change. */
+  readonly formerRoles?: FormerRoles;
 }
 
 export const stateFile = 'cluster.json';
@@ -21,7 +24,7 @@ export const stateFile = 'cluster.json';
 const tempFile = `${stateFile}.tmp`;
 const format = 1;
 
-const emptyState: GuardState = { cluster: null, pledge: null, isRejoining: false };
+export const emptyState: GuardState = { cluster: null, pledge: null, isRejoining: false };
 
 const checksumOf = (state: unknown): number => crc32c(Buffer.from(JSON.stringify([state])));
 

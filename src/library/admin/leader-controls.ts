@@ -1,7 +1,13 @@
 /** Executes membership changes and leadership transfers on the leader. */
 
-import { asNodeId, type RaftStatus } from '../../raft/index.ts';
-import type { Clock, ControlOutcome, Replica } from '../../replica/index.ts';
+import { hasWorkingMajority, isResponsive } from '../../cluster/identity/index.ts';
+import { asNodeId, type NodeId, type RaftStatus } from '../../raft/index.ts';
+import {
+  type Clock,
+  type ControlOutcome,
+  defaultTickMs,
+  type Replica,
+} from '../../replica/index.ts';
 import { type Failure, failed, rejectionMessages, unknownOutcomeMessages } from '../errors.ts';
 import { timeLimits } from '../node/time-limits.ts';
 import type { ControlRequest } from './control-request.ts';
@@ -15,8 +21,12 @@ export interface LeaderControlsOptions {
   readonly id: string;
   readonly replica: Pick<
     Replica<never, never, never>,
-    'status' | 'measures' | 'patienceMs' | 'changeMembership' | 'transferLeadership'
+    'status' | 'measures' | 'patienceMs' | 'transferLeadership'
   >;
+  readonly changeMembership: (
+    voters: readonly NodeId[],
+    learners: readonly NodeId[],
+  ) => Promise<ControlOutcome>;
   readonly clock: Clock;
   /** The node's option `timeoutMs`. It limits how long a deposed leader waits to be re-elected. */
   readonly timeoutMs: number | undefined;
@@ -34,16 +44,18 @@ export class LeaderControls {
 
   /** Returns null when the request is done, and the failure otherwise. */
   async execute(request: ControlRequest): Promise<Failure | null> {
-    const { replica } = this.#options;
+    const { replica, changeMembership } = this.#options;
     if (request.kind === 'transferLeadership') {
       const { target } = request;
       const transfer = replica.transferLeadership(target === null ? null : asNodeId(target));
       return this.#failureIn(await transfer);
     }
     const { voters, learners } = request;
-    const unknown = this.#rejectUnknownNodes([...voters, ...learners]);
-    if (unknown !== null) return unknown;
-    const change = replica.changeMembership(voters.map(asNodeId), learners.map(asNodeId));
+    const refusal =
+      this.#rejectUnknownNodes([...voters, ...learners]) ??
+      (await this.#rejectLostMajority(voters));
+    if (refusal !== null) return refusal;
+    const change = changeMembership(voters.map(asNodeId), learners.map(asNodeId));
     const outcome = await this.#waitUnlessDeposed(change);
     if (outcome === null) return failed('leadershipLost', true, leadershipLostMessage);
     return this.#failureIn(outcome) ?? (await this.#waitForCommit(this.#status.lastIndex));
@@ -89,6 +101,38 @@ export class LeaderControls {
   }
 
   /**
+   * Waits until a majority of the new voters has responded since the request arrived, because an earlier response may come
+   * from a node that has just stopped. Rejects the change if they do not.
+   */
+  async #rejectLostMajority(voters: readonly string[]): Promise<Failure | null> {
+    const { clock, replica } = this.#options;
+    const deadlineMs = clock.now() + timeLimits(undefined, replica).timeoutMs;
+    const working = new Set<string>();
+    // At least one tick passes in each round, even if the process stalls.
+    for (let round = 0; this.#isLeader && voters.length > 0; round++) {
+      const status = this.#status;
+      for (const voter of voters) {
+        if (isResponsive(status, voter, round) || mustCatchUp(status, voter)) working.add(voter);
+      }
+      if (hasWorkingMajority(voters, (voter) => working.has(voter))) break;
+      if (clock.now() > deadlineMs) {
+        const silent = voters.filter((voter) => !working.has(voter)).join(', ');
+        const what = `the voters [${voters.join(', ')}] would have no working majority: no response from ${silent}`;
+        return failed('invalid', false, what);
+      }
+      await this.#sleep(2 * defaultTickMs);
+    }
+    // Raft itself rejects a change without voters, or on a node that is not the leader.
+    return null;
+  }
+
+  #sleep(ms: number): Promise<void> {
+    return new Promise((resolve) => {
+      this.#options.clock.after(ms, resolve);
+    });
+  }
+
+  /**
    * Waits for a membership change. A partitioned leader does not learn the outcome, but may be re-elected. Resolves to
    * null once this node has not been leader for the duration of the operation timeout.
    */
@@ -115,16 +159,20 @@ export class LeaderControls {
    * committed at this point, but the old voters are needed until the final entry is committed too.
    */
   async #waitForCommit(index: number): Promise<Failure | null> {
-    const { clock, isStopped } = this.#options;
+    const { isStopped } = this.#options;
     while (this.#status.commitIndex < index) {
       if (isStopped()) return failed('stopped', true, unknownOutcomeMessages.stopped);
       if (!this.#isLeader) return failed('leadershipLost', true, leadershipLostMessage);
-      await new Promise<void>((resolve) => {
-        clock.after(pollMs, resolve);
-      });
+      await this.#sleep(pollMs);
     }
     return null;
   }
+}
+
+/** Whether a node is a new voter that lacks entries. Raft begins the change only after that node has acknowledged them. */
+function mustCatchUp({ membership, peers, lastIndex }: RaftStatus, node: string): boolean {
+  const matchIndex = peers.find(({ peer }) => peer === node)?.matchIndex ?? 0;
+  return !membership.voters.includes(asNodeId(node)) && matchIndex < lastIndex;
 }
 
 function describe(refusal: Extract<ControlOutcome, { kind: 'refused' }>['refusal']): string {

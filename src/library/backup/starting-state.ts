@@ -52,6 +52,9 @@ const firstIndex = asLogIndex(1);
  */
 const termAfterRestore = asTerm(2 + 2 ** 16);
 
+/** Whether a cluster in this term may have begun with a backup. */
+export const isRestoredTerm = (term: number): boolean => term >= termAfterRestore;
+
 /**
  * Whether a node whose log holds only a backup requests the vote of a node with a longer log. The request must be
  * dropped: in a cluster that began without a backup, the terms are lower than the backup's, so the node would win.

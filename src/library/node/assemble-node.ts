@@ -154,6 +154,8 @@ function createAdminServices<Query>(
       life: randomIncarnation(createRandom(seed)),
       isStopped: () => ending.hasBegun,
       haltReason: () => ending.reason,
+      changeMembership: (...change) =>
+        (supervisor.incarnation?.guard ?? replica).changeMembership(...change),
       hasAddress: (node) => connection()?.hasAddress(node) ?? false,
       reaches: (node) => connection()?.transport.reaches(asNodeId(node)) ?? false,
       sendBytes: (to, bytes) => connection()?.sendOutOfBand(to, bytes),

@@ -3,7 +3,7 @@
  * connection and background tasks. A node starts a new incarnation each time that it recovers from file corruption.
  */
 
-import type { Guard, RepairApproval } from '../../cluster/identity/index.ts';
+import type { ForeignPeer, Guard, RepairApproval } from '../../cluster/identity/index.ts';
 import { FileMonitor } from '../../cluster/startup/file-monitor.ts';
 import { startReplica } from '../../cluster/startup/start-replica.ts';
 import type { Connection } from '../../cluster/transport/index.ts';
@@ -80,6 +80,7 @@ export interface IncarnationOptions<Query> extends SharedNodeParts<Query> {
   readonly onBackupObsolete: () => void;
   /** Called when a majority has confirmed this node's disputed results. */
   readonly onResolved: () => void;
+  readonly onPeerChecked: (peer: string, foreign: ForeignPeer | null) => void;
   /** Called each time that the file monitor has polled the health of the node's files. */
   readonly onFilesChecked: () => void;
 }
@@ -160,6 +161,7 @@ export class Incarnation<Query> {
       createId: host.createId,
       halt: options.onHalted,
       onBackupObsolete: options.onBackupObsolete,
+      onPeerChecked: options.onPeerChecked,
       checkFiles: async () => this.monitor?.scrub.checkNow(),
     });
     this.monitor = new FileMonitor({

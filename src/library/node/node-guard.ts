@@ -7,24 +7,23 @@ import type { CommonOptions } from '../node-options.ts';
 
 export interface NodeGuardOptions
   extends Required<
-    Pick<GuardOptions, 'disk' | 'clock' | 'createId' | 'checkFiles' | 'onBackupObsolete'>
+    Pick<
+      GuardOptions,
+      'disk' | 'clock' | 'createId' | 'checkFiles' | 'onBackupObsolete' | 'onPeerChecked'
+    >
   > {
   /** Stops the node. */
   readonly halt: (reason: string) => void;
 }
 
 export function createGuard(
-  { id, nodes, observer, rejoinAs }: CommonOptions,
-  { disk, clock, createId, checkFiles, onBackupObsolete, halt }: NodeGuardOptions,
+  { id, nodes, isJoining, observer, rejoinAs }: CommonOptions,
+  { halt, ...options }: NodeGuardOptions,
 ): Guard {
   const guard: Guard = new Guard({
+    ...options,
     node: id,
-    initialNodes: nodes,
-    disk,
-    checkFiles,
-    clock,
-    createId,
-    onBackupObsolete,
+    initialNodes: isJoining ? [] : nodes,
     rejoinsAs: rejoinAs ?? null,
     onChange(admissionStatus) {
       observer?.onStanding?.(admissionStatus);
@@ -36,10 +35,15 @@ export function createGuard(
 }
 
 /** Explains why the guard excludes a node from its cluster, and how to fix that. Returns null if it is admitted. */
-export function exclusionOf(guard: Guard | null, { rejoinAs }: CommonOptions): string | null {
+export function exclusionOf(
+  guard: Guard | null,
+  { isJoining, rejoinAs }: CommonOptions,
+): string | null {
   const admissionStatus = guard?.isRunning ? guard.admissionStatus : null;
   switch (admissionStatus?.kind) {
     case 'founding':
+      if (isJoining)
+        return 'this node has no data, and is waiting for a member of its cluster to connect';
       return 'this node is new, and is waiting for a majority of the initial nodes to bootstrap the cluster';
     case 'waiting':
       return (

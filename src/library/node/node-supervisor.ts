@@ -3,6 +3,7 @@
  * object: see cluster/startup/life-cycle.ts.
  */
 
+import type { OwnCluster } from '../../cluster/identity/index.ts';
 import { LifeCycle, type LifeCycleStep } from '../../cluster/startup/life-cycle.ts';
 import { messageOf } from '../../common/message-of.ts';
 import { isError } from '../../common/realm.ts';
@@ -11,12 +12,14 @@ import { nodeHealth } from '../../observe/instruments/health.ts';
 import { corruptionOf } from '../../persistence/integrity/file-damage.ts';
 import { asNodeId, membershipOf, Raft, type RoleChange } from '../../raft/index.ts';
 import { joinObservers, type Observer } from '../../replica/index.ts';
+import { isRestoredTerm } from '../backup/starting-state.ts';
 import { checkRecoveryOptions } from '../backup/survivor.ts';
 import type { Readiness } from '../instruments.ts';
 import { internalResult } from '../machine/text-machine.ts';
 import { Recovery } from '../repair/recovery.ts';
 import { repairRequesterOf } from '../repair/repair-requester.ts';
 import { CurrentReplica, isStoppedOutcome } from './current-replica.ts';
+import { ForeignPeers } from './foreign-peers.ts';
 import { Incarnation, type SharedNodeParts } from './incarnation.ts';
 import { exclusionOf } from './node-guard.ts';
 
@@ -38,6 +41,7 @@ export class NodeSupervisor<Query> {
   incarnation: Incarnation<Query> | null = null;
   readonly #options: NodeSupervisorOptions<Query>;
   readonly #lifeCycle: LifeCycle;
+  readonly #foreignPeers: ForeignPeers;
   /** The life cycle step to run after the current replica has stopped; null if the node stops with it. */
   #nextStep: LifeCycleStep | null = null;
   #incarnations = 0;
@@ -59,6 +63,15 @@ export class NodeSupervisor<Query> {
       hasDiverged: () => this.wrongState !== null,
     });
     this.recovery = new Recovery(clock, reports);
+    this.#foreignPeers = new ForeignPeers({
+      warnings: options.warnings,
+      ownCluster: () => this.#ownCluster(),
+      abandonCluster: () => {
+        this.incarnation?.guard?.abandonCluster();
+        this.#retire({ kind: 'start' });
+      },
+      halt: (reason) => this.#halt(reason),
+    });
     this.#lifeCycle = new LifeCycle({
       clock,
       diskOf: host.disk,
@@ -195,6 +208,7 @@ export class NodeSupervisor<Query> {
       backup: isMember ? null : (node.backup ?? null),
       onBackupObsolete: () => this.#restartWithoutBackup(),
       onResolved: () => this.replica.wake(),
+      onPeerChecked: (peer, foreign) => this.#foreignPeers.record(peer, foreign),
       observer: this.#observer(),
       onHalted: (reason, cause) => this.#onHalted(incarnation, reason, cause),
       onApproval: (approval) => this.#retire({ kind: 'setAside', approval }),
@@ -220,6 +234,18 @@ export class NodeSupervisor<Query> {
       else if (failure !== null) this.ending.note(failure);
     }
     return this.#nextStep ?? { kind: 'stop' };
+  }
+
+  #ownCluster(): OwnCluster | null {
+    const status = this.replica.replica?.status();
+    if (status === undefined || this.incarnation === null || this.ending.hasBegun) return null;
+    const { guard, registry } = this.incarnation;
+    return {
+      initialNodes: this.#options.node.nodes,
+      cluster: guard?.cluster ?? null,
+      status,
+      hasClientData: !registry.registry.isNew || isRestoredTerm(status.currentTerm),
+    };
   }
 
   #restartWithoutBackup(): void {

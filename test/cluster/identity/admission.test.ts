@@ -52,7 +52,7 @@ test('a leader does not remove a member for data loss that it reported before it
   await scenario.clock.advance(10_000);
   const isRemoved = (directory: string, cluster: ClusterRecord | null): boolean => {
     const handshake = { directory, cluster, loss: 'lost', rejoinsAs: 'voter' } as Handshake;
-    return nextRejoinChange(record, core, asNodeId(follower.node), handshake) !== null;
+    return nextRejoinChange(record, core, asNodeId(follower.node), handshake, 'voter') !== null;
   };
   const holder = bindingOf(record, follower.node)?.directory ?? '';
   assert.equal(isRemoved(holder, null), false);

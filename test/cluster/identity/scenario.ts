@@ -77,7 +77,7 @@ export class Scenario implements World {
     learners: readonly Machine[] = [],
   ): Promise<void> {
     const idOf = ({ node }: Machine) => asNodeId(node);
-    const leader = leaderOf(machines).process?.replica;
+    const leader = leaderOf(machines).process?.guard;
     const outcome = await this.#advanceUntilSettled(
       leader?.changeMembership(voters.map(idOf), learners.map(idOf)),
     );

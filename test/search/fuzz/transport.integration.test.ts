@@ -162,6 +162,7 @@ const handshake: Handshake = {
   loss: null,
   mayRejoin: false,
   rejoinsAs: null,
+  formerRoles: null,
   damage: 'a file is damaged',
   isUnreadable: false,
   voters: ['a'],

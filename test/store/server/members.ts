@@ -124,10 +124,11 @@ export class Members {
   }
 
   /** Adds a member through the API and starts it. Resolves when it is ready, or its log matches `logPattern`. */
-  async add(logPattern?: RegExp): Promise<void> {
+  async add(logPattern?: RegExp, isLearner = false): Promise<void> {
     const [port = 0, peerPort] = await freePorts(2);
     const [name, peerURL] = [`n${this.ports.length}`, `http://127.0.0.1:${peerPort}`];
-    const requestAdd = () => post(this.ports[0], 'cluster/member/add', { peerURLs: [peerURL] });
+    const requestAdd = () =>
+      post(this.ports[0], 'cluster/member/add', { peerURLs: [peerURL], isLearner });
     let response = await requestAdd();
     // Retry, because MemberAdd is rejected until the members have been connected for a few seconds.
     while (/unhealthy cluster/.test(String(response.body['message']))) {

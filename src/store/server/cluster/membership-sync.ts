@@ -1,6 +1,12 @@
 /** Reconciles the Raft configuration with the roster, which is the member list that clients have requested. */
 
-import { bindingOf, type ClusterRecord, type Guard } from '../../../cluster/identity/index.ts';
+import {
+  bindingOf,
+  type ClusterRecord,
+  type Guard,
+  hasWorkingMajority,
+  isResponsive,
+} from '../../../cluster/identity/index.ts';
 import { asNodeId, type Membership, type RaftStatus } from '../../../raft/index.ts';
 import type { Clock } from '../../../replica/index.ts';
 import type { MachineReader } from '../machine/readers.ts';
@@ -23,16 +29,9 @@ export function nextMembership(
   roster: MachineReader['roster'],
   cluster: ClusterRecord | null = null,
 ): DesiredMembership | null {
-  const { id, membership, peers, electionTicks } = status;
+  const { membership } = status;
   if (membership.outgoing.length > 0) return null;
-  // A newly elected leader treats every peer as recently contacted, so only a peer's match index proves that it has
-  // responded.
-  const isResponsive = (node: string): boolean =>
-    node === id ||
-    peers.some(
-      ({ peer, ticksSinceContact, matchIndex }) =>
-        peer === node && ticksSinceContact < 2 * electionTicks && matchIndex > 0,
-    );
+  const responds = (node: string): boolean => isResponsive(status, node);
   const current: readonly string[] = [...membership.voters, ...membership.learners];
   // Do not add a rejoining member back while its node ID is still bound to its old data directory: see
   // cluster/identity/admission.ts.
@@ -41,11 +40,11 @@ export function nextMembership(
     .filter((node) => current.includes(node) || !bindingOf(cluster, node)?.isAdmitted);
   const isVoter = (node: string): boolean =>
     (membership.voters as readonly string[]).includes(node) ||
-    (roster.get(node)?.isLearner === false && current.includes(node) && isResponsive(node));
+    (roster.get(node)?.isLearner === false && current.includes(node) && responds(node));
   const voters = all.filter(isVoter);
   const learners = all.filter((node) => !isVoter(node));
   if (isSame(membership, { voters, learners })) return null;
-  return voters.filter(isResponsive).length * 2 > voters.length ? { voters, learners } : null;
+  return hasWorkingMajority(voters, responds) ? { voters, learners } : null;
 }
 
 const isSame = (membership: Membership, { voters, learners }: DesiredMembership): boolean =>

@@ -1,6 +1,6 @@
 /** Manages a member's peer connections, and tracks the peers' addresses, identities and versions. */
 
-import { bindingOf, Guard, type Standing } from '../../../cluster/identity/index.ts';
+import { bindingOf, Guard, isUnused, type Standing } from '../../../cluster/identity/index.ts';
 import type { TcpObserver } from '../../../cluster/transport/index.ts';
 import { messageOf } from '../../../common/message-of.ts';
 import { systemRemedy } from '../../../common/system-remedy.ts';
@@ -108,6 +108,7 @@ export class Peers {
       hasRandomPort: flags.listenPeerUrls.every(hasEphemeralPort),
       // A member rejoins as a learner, and membership-sync.ts later promotes it to voter.
       rejoinsAs: flags.isRejoining ? 'learner' : null,
+      returningRole: (node) => (options.machine.roster.removed.has(node) ? null : 'learner'),
       checkFiles: options.checkFiles,
       onChange: (admissionStatus) => this.#onAdmissionStatus(admissionStatus),
       onSaveFailed: (error) => problems.set('cluster-file', error && identityUnsavedProblem(error)),
@@ -315,11 +316,16 @@ export class Peers {
     const { keys, leases, access, roster } = machine;
     const status = this.#status;
     if (status === null || this.#isStopped) return false;
-    if (status.currentTerm === 0) return true;
-    const isAlone = bootstrap.first.join() === bootstrap.node && roster.removed.size === 0;
-    const hasOthers = [...roster.members].some(({ node }) => node !== bootstrap.node);
-    const isEmpty = keys.revision === 1 && leases.size === 0 && access.revision === 1;
-    return isAlone && !hasOthers && isEmpty && status.appliedIndex === status.lastIndex;
+    const hasOthers =
+      roster.removed.size > 0 || [...roster.members].some(({ node }) => node !== bootstrap.node);
+    const hasClientData =
+      hasOthers || keys.revision !== 1 || leases.size > 0 || access.revision !== 1;
+    return isUnused({
+      initialNodes: bootstrap.first,
+      cluster: this.guard.cluster,
+      status,
+      hasClientData,
+    });
   }
 
   #onAdmissionStatus(admissionStatus: Standing): void {

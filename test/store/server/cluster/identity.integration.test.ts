@@ -76,6 +76,21 @@ test('a wiped member rejoins by itself with a new ID, also at a new address', as
   assert.deepEqual(await keysAt(members.ports[2]), ['x']);
 });
 
+test('a wiped learner rejoins as a learner', async () => {
+  const members = await Members.start(1, ['--strict-reconfig-check=false']);
+  await put(members.ports[0], 'x');
+  await members.add(undefined, true);
+  await members.kill(1);
+  rmSync(members.dataOf(1), { recursive: true });
+  members.setFlags(1, '--rejoin');
+  await members.restart(1, /has replaced its previous incarnation/);
+  const listed = await listMembers(members.ports[0]);
+  assert.deepEqual(
+    listed.map(({ isLearner }) => isLearner === true),
+    [false, true],
+  );
+});
+
 test('a wiped initial member that has bootstrapped an empty cluster of its own can rejoin its original cluster', async () => {
   const members = await Members.start(1, ['--strict-reconfig-check=false']);
   await members.add();

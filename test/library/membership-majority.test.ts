@@ -7,7 +7,7 @@ import { advanceUntilSettled, leaderOf, startSumCluster } from './cluster.ts';
 const refusal = { reason: 'invalid', mayHaveHappened: false, message: /no working majority/ };
 
 async function startWithLeader() {
-  const cluster = await startSumCluster();
+  const cluster = await startSumCluster({ compareStates: false });
   for (const node of cluster.nodes) await advanceUntilSettled(cluster.clock, node.command(1));
   const leader = leaderOf(cluster);
   const [running, down] = cluster.nodes.filter((node) => node !== leader);

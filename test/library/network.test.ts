@@ -276,6 +276,7 @@ test('changeMembership settles even if the leader is partitioned', async () => {
   await advanceUntilSettled(clock, nodes[0]?.command(1) ?? Promise.reject());
   const leader = leaderOf(cluster);
   const change = leader.changeMembership(['a', 'b']);
+  while (leader.status().membership.outgoing.length === 0) await clock.advance(0.5);
   network.isolate(leader.id);
   await assert.rejects(advanceUntilSettled(clock, change), {
     reason: 'leadershipLost',

@@ -235,8 +235,8 @@ test('a node logs an unwritable trace file and keeps serving', async () => {
 test('a node logs a full disk while tracing and keeps serving', async () => {
   const base = mkdtempSync(join(store, 'alone-'));
   // Limit the file size to simulate a full disk.
-  const script = `ulimit -f 2; exec '${linKv}' ${longTimeoutFlags.join(' ')} --trace '${join(base, 'trace.jsonl')}'`;
-  const { stderr } = await writeAndKill(new Child('/bin/sh', ['-c', script], { TMPDIR: base }));
+  const script = `ulimit -f 2; exec '${linKv}' ${longTimeoutFlags.join(' ')} --in-memory --trace '${join(base, 'trace.jsonl')}'`;
+  const { stderr } = await writeAndKill(new Child('/bin/sh', ['-c', script]));
   assert.match(stderr, /cannot write .*trace\.n1\.jsonl, so tracing is disabled: EFBIG/);
   const trace = readTrace(join(base, 'trace.n1.jsonl'));
   assert.equal(

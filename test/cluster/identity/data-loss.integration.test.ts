@@ -195,6 +195,8 @@ test('a node that returns to its previous directory during its admission rejoins
   member.mayRejoin = true;
   await splitClaims(scenario, [leader, other, member], previous);
   assert.equal(admissionStatusOf(member), 'admitted');
+  assert.equal(votersAt(member).includes(member.node), false, 'it was added as a learner');
+  await scenario.changeVoters(machines, machines);
   scenario.stop(leader);
   assert.equal(await scenario.read(member), 'first-a');
 });

@@ -1,6 +1,6 @@
 /** Reads information about ancestor processes from /proc or `ps`. Node.js itself exposes only the parent's PID. */
 
-import { readFileSync, readlinkSync } from 'node:fs';
+import { readFileSync, statSync } from 'node:fs';
 import { isWindows } from '../../common/is-windows.ts';
 import { hasProc, outputOf } from './system-command.ts';
 
@@ -31,11 +31,11 @@ export function* ancestors(): Iterable<Ancestor> {
   }
 }
 
-/** Returns the name of the pipe or socket on a process's stdin. Null for other inputs, or if /proc cannot be read. */
+/** Identifies the pipe or socket on a process's stdin. Null for other inputs, or if /proc cannot be read. */
 function inputPipeOf(pid: number): string | null {
   try {
-    const name = readlinkSync(`/proc/${pid}/fd/0`);
-    return /^(pipe|socket):/.test(name) ? name : null;
+    const input = statSync(`/proc/${pid}/fd/0`);
+    return input.isFIFO() || input.isSocket() ? `${input.dev}:${input.ino}` : null;
   } catch {
     return null;
   }

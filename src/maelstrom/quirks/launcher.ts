@@ -79,9 +79,8 @@ export function launcherOf(context: ProcessContext): Launcher | null {
   if (parent === undefined) return isWindows() ? null : { pid, kind: 'script' };
   if (starter === undefined || shell.test(starter.command)) {
     // No program runs the scripts, so the outermost one is a run of its own.
-    const script = (starter === undefined ? others : others.slice(0, others.indexOf(starter))).at(
-      -1,
-    );
+    const scripts = starter === undefined ? others : others.slice(0, others.indexOf(starter));
+    const script = scripts.at(-1);
     return script === undefined ? null : { pid: script.pid, kind: 'script' };
   }
   const isFedByProgram =

@@ -4,6 +4,7 @@ import { mkdir, readdir, rm } from 'node:fs/promises';
 import { timeOfDayMs } from '../../common/time-of-day.ts';
 import type { Disk } from '../../persistence/disk/disk.ts';
 import { nodeDisk } from '../../persistence/disk/node-disk.ts';
+import { privateDirectoryMode } from '../../persistence/disk/private-files.ts';
 import { rename } from '../../persistence/disk/windows-files.ts';
 
 export interface Folders {
@@ -26,7 +27,7 @@ export const realFolders: Folders = {
       if (error.code === 'ENOENT') return [];
       throw error;
     }),
-  create: (folder) => mkdir(folder, { recursive: true }),
+  create: (folder) => mkdir(folder, { recursive: true, mode: privateDirectoryMode }),
   rename,
   remove: (path) => rm(path, { recursive: true, force: true }),
   disk: (folder) => nodeDisk(folder),

@@ -23,6 +23,7 @@ import { hasBytesAt } from '../integrity/has-bytes-at.ts';
 import { StoreRefusal } from '../refusal.ts';
 import { isDiskFull } from './disk.ts';
 import { isListening, LivenessSocket, removeSocket } from './liveness-socket.ts';
+import { privateFileMode } from './private-files.ts';
 
 interface Claim {
   readonly pid: number;
@@ -126,7 +127,7 @@ export class DirectoryLock {
         claim.startTime !== ownClaim.startTime ||
         existsSync(socketPathOf(path, claim)));
     try {
-      appendFileSync(path, this.#line);
+      appendFileSync(path, this.#line, { mode: privateFileMode });
       const text = readFileSync(path, 'latin1');
       if (parseClaims(text).some(isOtherProcess)) {
         this.#isLost = true;
@@ -205,7 +206,7 @@ async function appendClaimAndFindHolder(
   path: string,
   claim: Claim,
 ): Promise<{ readonly holder: Claim; readonly text: string } | null> {
-  const file = await open(path, 'a+');
+  const file = await open(path, 'a+', privateFileMode);
   try {
     await file.appendFile(lineOf(claim));
     const text = await readWholeFile(file);
@@ -233,7 +234,7 @@ async function removeDeadClaims(path: string, claim: Claim, text: string): Promi
   const tempPath = `${path}.tmp`;
   try {
     if (dead.length > 0) {
-      await writeFile(tempPath, lineOf(claim));
+      await writeFile(tempPath, lineOf(claim), { mode: privateFileMode });
       await rename(tempPath, path);
       for (const other of dead) await removeSocket(socketPathOf(path, other));
       return 0;

@@ -8,12 +8,13 @@ import { dirname, resolve } from 'node:path';
  * This avoids `mkdirSync` with `recursive`, which never returns if `mkdir` fails with ENOENT although the parent
  * exists, as happens under /proc. The promise-based version has the same bug.
  *
+ * @param mode the permissions of the directory itself. Its parents get the default ones
  * @throws Error if a file system call fails
  */
-export function makeDirectories(path: string): string | null {
+export function makeDirectories(path: string, mode?: number): string | null {
   const absolutePath = resolve(path);
   try {
-    return makeDirectory(absolutePath) ? absolutePath : null;
+    return makeDirectory(absolutePath, mode) ? absolutePath : null;
   } catch (error) {
     if (
       (error as NodeJS.ErrnoException).code !== 'ENOENT' ||
@@ -21,14 +22,14 @@ export function makeDirectories(path: string): string | null {
     )
       throw error;
     const first = makeDirectories(dirname(absolutePath));
-    return makeDirectory(absolutePath) ? (first ?? absolutePath) : first;
+    return makeDirectory(absolutePath, mode) ? (first ?? absolutePath) : first;
   }
 }
 
 /** Creates one directory. Returns false if it already exists, for example because another process just created it. */
-function makeDirectory(path: string): boolean {
+function makeDirectory(path: string, mode: number | undefined): boolean {
   try {
-    mkdirSync(path);
+    mkdirSync(path, mode);
     return true;
   } catch (error) {
     if ((error as NodeJS.ErrnoException).code !== 'EEXIST') throw error;

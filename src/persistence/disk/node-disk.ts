@@ -11,6 +11,7 @@ import { DirectoryLock, lockHolder } from './directory-lock.ts';
 import type { Disk, DiskFile, ReadableFile } from './disk.ts';
 import { makeDirectories } from './make-directories.ts';
 import { PooledReads, type Read } from './pooled-reads.ts';
+import { makePrivate, privateDirectoryMode, privateFileMode } from './private-files.ts';
 import { QuickReads } from './quick-reads.ts';
 import { ignoreUnsupportedSync, rename, syncFlags } from './windows-files.ts';
 
@@ -40,7 +41,8 @@ export interface NodeDiskOptions {
 }
 
 /**
- * Creates a `Disk` for a directory on the real file system. Its methods reject with the underlying system error.
+ * Creates a `Disk` for a directory on the real file system. Its methods reject with the underlying system error. Only
+ * the owner can read the directory and the files that it creates.
  *
  * @param path the path of the directory, which `acquire` creates together with missing parents. A relative
  * path is resolved now, so it stays the same when the process changes its working directory
@@ -61,6 +63,11 @@ export function nodeDisk(
   let stopWakeups = (): void => {};
   const directory = resolve(path);
   const at = (name: string): string => join(directory, name);
+  /** The path of a file to open. Only a locked directory is known to hold our own files, whose mode may be changed. */
+  const privatePathOf = async (name: string): Promise<string> => {
+    if (lock !== null) await makePrivate(at(name));
+    return at(name);
+  };
   const mayBlock = options.neverWaits !== true;
   const quickReads = mayBlock ? new QuickReads() : null;
   const pooledReads = new PooledReads();
@@ -85,16 +92,18 @@ export function nodeDisk(
       lock = null;
     },
     list: () => fs.promises.readdir(directory),
-    read: (name, offset = 0, length) => readPart(at(name), offset, length),
+    read: async (name, offset = 0, length) => readPart(await privatePathOf(name), offset, length),
     async open(name) {
       const { O_RDWR, O_CREAT } = fs.constants;
-      const fd = await openFile(at(name), O_RDWR | O_CREAT);
+      const fd = await openFile(await privatePathOf(name), O_RDWR | O_CREAT);
       const verifier = new WriteVerifier(directory, name, () => lock);
       const durableFd = mayBlock ? null : await openForDurableWrites(at(name));
       return new NodeFile({ fd, durableFd, mayBlock, observer, verifier });
     },
-    openToRead: async (name) =>
-      new NodeReader(await openFile(at(name), fs.constants.O_RDONLY), quickReads, pooledReads),
+    async openToRead(name) {
+      const fd = await openFile(await privatePathOf(name), fs.constants.O_RDONLY);
+      return new NodeReader(fd, quickReads, pooledReads);
+    },
     rename: (from, to) => rename(at(from), at(to)),
     link: (from, to) => fs.promises.link(at(from), at(to)),
     remove: (name) => fs.promises.unlink(at(name)),
@@ -102,13 +111,13 @@ export function nodeDisk(
   };
 }
 
-/** Creates a directory together with missing parents, and makes all of them durable. */
+/** Creates a private directory together with missing parents, and makes all of them durable. */
 export async function createDirectory(path: string): Promise<void> {
   // Try the asynchronous `mkdir` first, so that the event loop keeps running. On a frozen file system, `mkdir` blocks
   // even if the directory already exists.
-  const first = await fs.promises.mkdir(path).then(
+  const first = await fs.promises.mkdir(path, privateDirectoryMode).then(
     () => resolve(path),
-    () => makeDirectories(path),
+    () => makeDirectories(path, privateDirectoryMode),
   );
   for (let created = resolve(path); first !== null; created = dirname(created)) {
     // A directory entry is made durable by syncing the parent directory.
@@ -152,7 +161,7 @@ async function syncPath(path: string): Promise<void> {
 
 function openFile(path: string, flags: number): Promise<number> {
   return new Promise((resolve, reject) => {
-    fs.open(path, flags, 0o644, (error, fd) => (error === null ? resolve(fd) : reject(error)));
+    fs.open(path, flags, privateFileMode, (error, fd) => (error === null ? resolve(fd) : reject(error)));
   });
 }
 

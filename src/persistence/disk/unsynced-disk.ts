@@ -8,6 +8,7 @@ import { type FileHandle, open } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { Disk, DiskFile } from './disk.ts';
 import { nodeDisk, writeAllSync } from './node-disk.ts';
+import { privateFileMode } from './private-files.ts';
 
 /**
  * Creates a disk that never fsyncs. Use it only for data that need not survive a host crash, such as test data.
@@ -17,7 +18,7 @@ export function unsyncedDisk(path: string): Disk {
   return {
     ...nodeDisk(path),
     neverSyncs: true,
-    open: async (name) => new UnsyncedFile(await open(join(path, name), flags)),
+    open: async (name) => new UnsyncedFile(await open(join(path, name), flags, privateFileMode)),
     syncNames: async () => {},
   };
 }

@@ -1,21 +1,8 @@
-/**
- * The data directories of embedded members. Only the owner may read them, because they hold keys and password hashes.
- */
+/** The data directories of embedded members. */
 
-import { chmodSync, mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';
+import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { createDirectory } from '../../persistence/disk/node-disk.ts';
-
-/** Creates a directory with mode 0700. An existing directory that is not empty keeps its permissions. */
-export async function createPrivateDirectory(directory: string): Promise<void> {
-  await createDirectory(directory);
-  try {
-    if (readdirSync(directory).length === 0) chmodSync(directory, 0o700);
-  } catch {
-    // chmod may fail on a volume that another user owns. If the directory is unusable, the member reports that later.
-  }
-}
 
 /** Whether a data directory belongs to a store started without `peers`. Only such a store advertises peer port 0. */
 export function isStandaloneDirectory(directory: string): boolean {

@@ -6,7 +6,6 @@ import { signalOf } from '../client/arguments.ts';
 import type { StoreClient } from '../client/index.ts';
 import { clientFactory, enableAuth } from './client-factory.ts';
 import {
-  createPrivateDirectory,
   createTemporaryDirectory,
   isStandaloneDirectory,
   removeTemporaryDirectory,
@@ -97,7 +96,6 @@ async function start<Value>(options: StoreOptions<Value>): Promise<Store<Value>>
   }
   const onLog = logOf(options, name || 'default', isTemporary);
   warnAboutUnsetOptions(options, onLog);
-  if (!isTemporary) await createPrivateDirectory(persistentDirectory);
   signal?.throwIfAborted();
   const directory = persistentDirectory ?? createTemporaryDirectory();
   const thread = new MemberThread({

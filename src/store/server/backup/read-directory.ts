@@ -3,9 +3,10 @@
  * the log to the copy, as the member would at startup.
  */
 
-import { copyFile, mkdir, open } from 'node:fs/promises';
+import { copyFile, open } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { StateFiles } from '../../../machine/machine.ts';
+import { createDirectory } from '../../../persistence/disk/node-disk.ts';
 import { syncFlags } from '../../../persistence/disk/windows-files.ts';
 import { identityFile, readIdentity } from '../../../persistence/identity.ts';
 import { type Disk, FileStore, nodeDisk } from '../../../persistence/index.ts';
@@ -121,7 +122,7 @@ class CopiedState extends MemberState {
 
   override async open(manifest: Uint8Array | null): Promise<StateFiles> {
     const tables = manifest === null ? [] : decodeManifest(manifest).levels.flat();
-    await mkdir(this.#to, { recursive: true });
+    await createDirectory(this.#to);
     for (const [at, table] of tables.entries()) {
       this.#onProgress('copying the keys', at, tables.length);
       const corruption = await findTableError(nodeDisk(this.#from), table);

@@ -15,6 +15,7 @@ import { dirname, join } from 'node:path';
 import { stateFile } from '../../../cluster/identity/index.ts';
 import type { Disk } from '../../../persistence/disk/disk.ts';
 import { nodeDisk } from '../../../persistence/disk/node-disk.ts';
+import { privateFileMode } from '../../../persistence/disk/private-files.ts';
 import {
   ignoreUnsupportedSync,
   renameSync,
@@ -107,7 +108,7 @@ export function replaceFile(path: string, contents: string | Uint8Array): void {
     syncFile(path);
   } else {
     const tempPath = `${path}.tmp`;
-    writeFileSync(tempPath, contents);
+    writeFileSync(tempPath, contents, { mode: privateFileMode });
     syncFile(tempPath);
     renameSync(tempPath, path);
   }

@@ -4,6 +4,7 @@ import { readFileSync } from 'node:fs';
 import { writeFile } from 'node:fs/promises';
 import { dirname } from 'node:path';
 import { createDirectory } from '../../../persistence/disk/node-disk.ts';
+import { privateFileMode } from '../../../persistence/disk/private-files.ts';
 import { rename } from '../../../persistence/disk/windows-files.ts';
 import { StoreRefusal } from '../../../persistence/index.ts';
 import { classifyReadError } from '../../../persistence/integrity/file-damage.ts';
@@ -39,7 +40,7 @@ export const realFiles: TextFiles = {
   read,
   replace: replaceFile,
   async replaceUnsynced(path, text) {
-    await writeFile(`${path}.tmp`, text);
+    await writeFile(`${path}.tmp`, text, { mode: privateFileMode });
     await rename(`${path}.tmp`, path);
   },
   createDirectory,

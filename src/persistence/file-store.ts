@@ -5,7 +5,7 @@ import { checkOptionTypes, type OptionKinds } from '../common/options.ts';
 import { inMicrotask } from '../common/timers.ts';
 import type { LogIndex, SnapshotChunk, SnapshotMeta } from '../raft/index.ts';
 import { failStopDisk } from './disk/fail-stop-disk.ts';
-import { corruptionOf, type ScrubStep } from './integrity/file-damage.ts';
+import { corruptionOf, type FileDamage, type ScrubStep } from './integrity/file-damage.ts';
 import type { LogUsage } from './log/segment-sizes.ts';
 import type { LogWrite, SegmentedLog } from './log/segmented-log.ts';
 import type {
@@ -72,6 +72,8 @@ export class FileStore<Command> implements LogStore<Command> {
   #tasks: Task<Command>[] = [];
   #isBusy = false;
   #failure: Error | null = null;
+  /** A repair of the lock file that `checkOwnership` has made, and the next scrub reports. */
+  #lockRepair: FileDamage | null = null;
   #onIdle: (() => void) | null = null;
   /** The locally created snapshots that are still being written to disk. */
   readonly #saves = new Set<Promise<void>>();
@@ -147,7 +149,19 @@ export class FileStore<Command> implements LogStore<Command> {
    */
   scrub(stepBytes: number): AsyncIterable<ScrubStep> {
     if (this.#scrub === null) throw new Error('FileStore is not loaded: call load() first');
-    return this.#scrub(stepBytes);
+    return this.#withLockRepair(this.#scrub(stepBytes));
+  }
+
+  async *#withLockRepair(steps: AsyncIterable<ScrubStep>): AsyncIterable<ScrubStep> {
+    const repaired = this.#lockRepair;
+    this.#lockRepair = null;
+    if (repaired !== null) yield { bytes: 0, repaired };
+    yield* steps;
+  }
+
+  /** Verifies the directory lock. @throws StoreRefusal when another process has taken the directory */
+  checkOwnership(): void {
+    this.#lockRepair = this.#options.disk.checkLock?.() ?? this.#lockRepair;
   }
 
   write(write: StoreWrite<Command>, done: Done): void {

@@ -108,4 +108,9 @@ export interface LogStore<Command> {
    * store may delete them now, later or never.
    */
   compact(index: LogIndex): void;
+  /**
+   * Verifies that no other process has taken over the storage. The replica calls it before it answers a query or sends
+   * a message, neither of which needs a write, and stops if it throws. It must be fast. Optional.
+   */
+  checkOwnership?(): void;
 }

@@ -17,6 +17,7 @@ export function withLoadMethods<Command>(
     readSnapshot: (index, offset, maxBytes, done) =>
       store.readSnapshot(index, offset, maxBytes, done),
     compact: (index) => store.compact(index),
+    checkOwnership: () => store.checkOwnership?.(),
   };
 }
 

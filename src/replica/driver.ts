@@ -5,6 +5,7 @@
  * (`Clock.defer`). A busy node therefore batches its writes and messages.
  */
 
+import { messageOf } from '../common/message-of.ts';
 import type { SessionCommand } from '../machine/session-command.ts';
 import type { Effect, Input, Raft, RaftView } from '../raft/index.ts';
 import { haltReasonOf } from './applier.ts';
@@ -19,6 +20,8 @@ type DriverOptions = Pick<
 /** What a `Driver` needs from the rest of its replica. */
 interface DriverHost<Command> {
   execute(effect: Effect<SessionCommand<Command>>): void;
+  /** Throws if another process has taken over this node's storage. */
+  checkOwnership(): void;
   /** The earliest time at which a request may have to be retried or timed out. */
   dueMs(): number;
   /** Retries and times out the requests that are due. */
@@ -26,6 +29,10 @@ interface DriverHost<Command> {
   /** Stops the whole replica, including this driver. */
   stop(reason: string): void;
 }
+
+/** Whether an effect answers a read or may confirm one, which would be stale if another process now runs this node. */
+const speaksForNode = ({ kind }: Effect<unknown>): boolean =>
+  kind === 'readReady' || kind === 'send';
 
 export class Driver<Command> {
   readonly #core: Raft<SessionCommand<Command>>;
@@ -86,6 +93,7 @@ export class Driver<Command> {
           this.#options.observer?.onIdle?.();
           break;
         }
+        if (effects.some(speaksForNode) && !this.#ownsStorage()) break;
         this.#options.observer?.onDrain?.(effects, this.#core.view);
         for (const effect of effects) this.#host.execute(effect);
       }
@@ -95,6 +103,17 @@ export class Driver<Command> {
     this.#isDrainDue = false;
     this.setTimer();
   };
+
+  /** Halts the replica, and returns false, if another process has taken over its storage. */
+  #ownsStorage(): boolean {
+    try {
+      this.#host.checkOwnership();
+      return true;
+    } catch (error) {
+      this.halt(messageOf(error), error);
+      return false;
+    }
+  }
 
   /** Sets the timer for the next tick that may have an effect, or for an earlier retry or deadline of a request. */
   setTimer(): void {

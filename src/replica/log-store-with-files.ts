@@ -209,6 +209,10 @@ export class StoreWithFiles<Command> implements LogStore<Command> {
   compact(index: LogIndex): void {
     this.#store.compact(index);
   }
+
+  checkOwnership(): void {
+    this.#store.checkOwnership?.();
+  }
 }
 
 /** Reads a chunk at an offset into the concatenation of the files. */

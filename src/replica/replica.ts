@@ -70,6 +70,7 @@ export class Replica<Command, Query, Result> {
   ) {
     const driver = new Driver<Command>(options, core, {
       execute: (effect) => this.#execute(effect),
+      checkOwnership: () => options.store.checkOwnership?.(),
       dueMs: () => Math.min(this.#forwarded.dueMs, this.#dispatcher.dueMs),
       onTimer: () => this.#onTimer(),
       stop: (reason) => this.stop(reason),

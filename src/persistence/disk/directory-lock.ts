@@ -10,14 +10,14 @@
  * version 0.1.0 wrote the claim, liveness is checked by PID and start time, since PIDs are reused.
  *
  * The lock does not exclude processes on other hosts. But a process that takes a directory replaces
- * the lock file before it reads anything else, so the previous owner notices at its next write: see
- * `check`.
+ * the lock file before it reads anything else, so the previous owner notices before its next write or
+ * read: see `check`.
  */
 
 import { randomInt } from 'node:crypto';
 import { appendFileSync, existsSync, readFileSync } from 'node:fs';
 import { type FileHandle, open, readFile, rename, stat, unlink, writeFile } from 'node:fs/promises';
-import { dirname } from 'node:path';
+import { dirname, resolve } from 'node:path';
 import type { FileDamage } from '../integrity/file-damage.ts';
 import { hasBytesAt } from '../integrity/has-bytes-at.ts';
 import { StoreRefusal } from '../refusal.ts';
@@ -40,7 +40,25 @@ const withdrawnPrefix = '-';
 const heldClaims = new Set<string>();
 const maxNonce = 2 ** 47;
 
+/** The locks that this process has acquired and not released, by the absolute path of their directory. */
+const acquiredLocks = new Map<string, DirectoryLock>();
+
+/**
+ * Verifies this process's lock on a directory, or on its nearest locked ancestor. Call it before changing a file there.
+ * Does nothing if this process has no such lock.
+ *
+ * @throws see `DirectoryLock.check`
+ */
+export function checkLockOn(directory: string): void {
+  const path = resolve(directory);
+  const lock = acquiredLocks.get(path);
+  if (lock !== undefined) lock.check();
+  else if (dirname(path) !== path) checkLockOn(dirname(path));
+}
+
 export class DirectoryLock {
+  /** Whether an earlier process had not released the lock. It seems dead, but may be running on another host. */
+  readonly isTakenOver: boolean;
   readonly #path: string;
   readonly #claim: Claim;
   readonly #socket: LivenessSocket | null;
@@ -54,7 +72,14 @@ export class DirectoryLock {
    */
   #isLost = false;
 
-  private constructor(path: string, claim: Claim, socket: LivenessSocket | null, position: number) {
+  private constructor(
+    path: string,
+    claim: Claim,
+    socket: LivenessSocket | null,
+    position: number,
+    isTakenOver: boolean,
+  ) {
+    this.isTakenOver = isTakenOver;
     this.#path = path;
     this.#claim = claim;
     this.#line = lineOf(claim);
@@ -81,7 +106,11 @@ export class DirectoryLock {
           const what = `directory is in use by ${describe(holder)}`;
           throw new StoreRefusal('inUse', directory, what, directory);
         }
-        return new DirectoryLock(path, claim, socket, await removeDeadClaims(path, claim, text));
+        const dead = claimsBefore(claim, text);
+        const position = await removeDeadClaims(path, claim, dead, text);
+        const lock = new DirectoryLock(path, claim, socket, position, dead.length > 0);
+        acquiredLocks.set(resolve(dirname(path)), lock);
+        return lock;
       }
     } catch (error) {
       heldClaims.delete(nameOf(claim));
@@ -149,6 +178,8 @@ export class DirectoryLock {
    */
   async release(): Promise<void> {
     if (!heldClaims.has(nameOf(this.#claim))) return;
+    const directory = resolve(dirname(this.#path));
+    if (acquiredLocks.get(directory) === this) acquiredLocks.delete(directory);
     if (this.isHeld()) await unlink(this.#path).catch(() => {});
     heldClaims.delete(nameOf(this.#claim));
     await this.#socket?.close();
@@ -221,29 +252,38 @@ async function appendClaimAndFindHolder(
   }
 }
 
-/**
- * Cleans up after the lock is acquired: if the lock file starts with lines from dead processes, replaces it with a file
- * that has only our line. Returns the byte offset of our line.
- */
-async function removeDeadClaims(path: string, claim: Claim, text: string): Promise<number> {
+function claimsBefore(claim: Claim, text: string): Claim[] {
   const claims = parseClaims(text);
-  const dead = claims.slice(
+  return claims.slice(
     0,
     claims.findIndex(({ nonce }) => nonce === claim.nonce),
   );
+}
+
+/**
+ * Removes the lines and sockets of dead processes after the lock is acquired. A process that only seemed dead learns
+ * from this that it has lost the lock. Returns the byte offset of our line.
+ */
+async function removeDeadClaims(
+  path: string,
+  claim: Claim,
+  dead: readonly Claim[],
+  text: string,
+): Promise<number> {
+  let position = text.indexOf(lineOf(claim).toString());
+  if (dead.length === 0) return position;
   const tempPath = `${path}.tmp`;
   try {
-    if (dead.length > 0) {
-      await writeFile(tempPath, lineOf(claim), { mode: privateFileMode });
-      await rename(tempPath, path);
-      for (const other of dead) await removeSocket(socketPathOf(path, other));
-      return 0;
-    }
+    await writeFile(tempPath, lineOf(claim), { mode: privateFileMode });
+    await rename(tempPath, path);
+    position = 0;
   } catch {
-    // The cleanup fails if the disk is full. That is harmless, because lines from dead processes are ignored.
+    // The disk may be too full for a new file. Overwriting the lines needs no space.
     await unlink(tempPath).catch(() => {});
+    await writeFile(path, ' '.repeat(position), { flag: 'r+' });
   }
-  return text.indexOf(lineOf(claim).toString());
+  for (const other of dead) await removeSocket(socketPathOf(path, other));
+  return position;
 }
 
 /** Reads the whole file from offset 0, because the append has moved the file position to the end. */

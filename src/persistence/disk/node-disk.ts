@@ -7,7 +7,9 @@ import { checkOptionTypes } from '../../common/options.ts';
 import { startThreadPoolWakeups } from '../../common/thread-pool-wakeups.ts';
 import { WriteVerifier } from '../integrity/write-verifier.ts';
 import { StoreRefusal } from '../refusal.ts';
-import { DirectoryLock, lockHolder } from './directory-lock.ts';
+import { closeOnFailure } from './close-on-failure.ts';
+import { detachSegments } from './detach-segments.ts';
+import { checkLockOn, DirectoryLock, lockHolder } from './directory-lock.ts';
 import type { Disk, DiskFile, ReadableFile } from './disk.ts';
 import { makeDirectories } from './make-directories.ts';
 import { PooledReads, type Read } from './pooled-reads.ts';
@@ -68,6 +70,12 @@ export function nodeDisk(
     if (lock !== null) await makePrivate(at(name));
     return at(name);
   };
+  const checkLock = (): void => (lock === null ? checkLockOn(directory) : lock.check());
+  /** The path of a file to change. Throws if this process has lost the directory to another one. */
+  const ownPathOf = (name: string): string => {
+    checkLock();
+    return at(name);
+  };
   const mayBlock = options.neverWaits !== true;
   const quickReads = mayBlock ? new QuickReads() : null;
   const pooledReads = new PooledReads();
@@ -78,7 +86,7 @@ export function nodeDisk(
       stopWakeups = startThreadPoolWakeups();
       try {
         await createDirectory(directory);
-        lock = await DirectoryLock.acquire(at(lockFile), path);
+        lock = await takeDirectory(directory, path);
       } finally {
         if (lock === null) stopWakeups();
       }
@@ -94,21 +102,33 @@ export function nodeDisk(
     list: () => fs.promises.readdir(directory),
     read: async (name, offset = 0, length) => readPart(await privatePathOf(name), offset, length),
     async open(name) {
+      checkLock();
       const { O_RDWR, O_CREAT } = fs.constants;
       const fd = await openFile(await privatePathOf(name), O_RDWR | O_CREAT);
       const verifier = new WriteVerifier(directory, name, () => lock);
       const durableFd = mayBlock ? null : await openForDurableWrites(at(name));
-      return new NodeFile({ fd, durableFd, mayBlock, observer, verifier });
+      return new NodeFile({ fd, durableFd, mayBlock, observer, verifier, checkLock });
     },
     async openToRead(name) {
       const fd = await openFile(await privatePathOf(name), fs.constants.O_RDONLY);
       return new NodeReader(fd, quickReads, pooledReads);
     },
-    rename: (from, to) => rename(at(from), at(to)),
-    link: (from, to) => fs.promises.link(at(from), at(to)),
-    remove: (name) => fs.promises.unlink(at(name)),
+    rename: async (from, to) => rename(at(from), ownPathOf(to)),
+    link: async (from, to) => fs.promises.link(at(from), ownPathOf(to)),
+    remove: async (name) => fs.promises.unlink(ownPathOf(name)),
     syncNames: () => syncDirectory(directory),
   };
+}
+
+/** Locks a directory, and protects its log from a previous owner that may still be running. */
+async function takeDirectory(directory: string, shownPath: string): Promise<DirectoryLock> {
+  const lock = await DirectoryLock.acquire(join(directory, lockFile), shownPath);
+  if (!lock.isTakenOver) return lock;
+  return closeOnFailure([{ close: () => lock.release() }], async () => {
+    await detachSegments(directory);
+    await syncDirectory(directory);
+    return lock;
+  });
 }
 
 /** Creates a private directory together with missing parents, and makes all of them durable. */
@@ -161,7 +181,9 @@ async function syncPath(path: string): Promise<void> {
 
 function openFile(path: string, flags: number): Promise<number> {
   return new Promise((resolve, reject) => {
-    fs.open(path, flags, privateFileMode, (error, fd) => (error === null ? resolve(fd) : reject(error)));
+    fs.open(path, flags, privateFileMode, (error, fd) =>
+      error === null ? resolve(fd) : reject(error),
+    );
   });
 }
 
@@ -251,6 +273,8 @@ interface NodeFileSetup {
   readonly mayBlock: boolean;
   readonly observer: DiskObserver;
   readonly verifier: WriteVerifier;
+  /** Throws if this process has lost the directory to another one. */
+  readonly checkLock: () => void;
 }
 
 type Done = (failure: Error | null) => void;
@@ -267,7 +291,12 @@ class NodeFile implements DiskFile {
   }
 
   persist(data: Uint8Array, position: number, done: Done): void {
-    const { durableFd, mayBlock } = this.#setup;
+    const { durableFd, mayBlock, checkLock } = this.#setup;
+    try {
+      checkLock();
+    } catch (error) {
+      return done(error as Error);
+    }
     const startMs = performance.now();
     if (durableFd !== null) {
       return writeAll(durableFd, data, position, (failure) => {
@@ -320,7 +349,8 @@ class NodeFile implements DiskFile {
     done(null);
   }
 
-  write(data: Uint8Array, position: number): Promise<void> {
+  async write(data: Uint8Array, position: number): Promise<void> {
+    this.#setup.checkLock();
     return awaitCallback((done) => writeAll(this.#fd, data, position, done));
   }
 

@@ -5,7 +5,8 @@
 
 import { constants } from 'node:fs';
 import { type FileHandle, open } from 'node:fs/promises';
-import { join } from 'node:path';
+import { join, resolve } from 'node:path';
+import { checkLockOn } from './directory-lock.ts';
 import type { Disk, DiskFile } from './disk.ts';
 import { nodeDisk, writeAllSync } from './node-disk.ts';
 import { privateFileMode } from './private-files.ts';
@@ -15,24 +16,32 @@ import { privateFileMode } from './private-files.ts';
  */
 export function unsyncedDisk(path: string): Disk {
   const flags = constants.O_RDWR | constants.O_CREAT;
+  const directory = resolve(path);
   return {
     ...nodeDisk(path),
     neverSyncs: true,
-    open: async (name) => new UnsyncedFile(await open(join(path, name), flags, privateFileMode)),
+    async open(name) {
+      checkLockOn(directory);
+      return new UnsyncedFile(await open(join(directory, name), flags, privateFileMode), directory);
+    },
     syncNames: async () => {},
   };
 }
 
 class UnsyncedFile implements DiskFile {
   readonly #file: FileHandle;
+  readonly #directory: string;
 
-  constructor(file: FileHandle) {
+  constructor(file: FileHandle, directory: string) {
     this.#file = file;
+    this.#directory = directory;
   }
 
   persist(data: Uint8Array, position: number, done: (failure: Error | null) => void): void {
     try {
-      writeAllSync(this.#file.fd, data, position);
+      this.#write(data, position);
+      // A process that took the directory during the write may not have read it.
+      checkLockOn(this.#directory);
     } catch (error) {
       return done(error as Error);
     }
@@ -40,6 +49,11 @@ class UnsyncedFile implements DiskFile {
   }
 
   async write(data: Uint8Array, position: number): Promise<void> {
+    this.#write(data, position);
+  }
+
+  #write(data: Uint8Array, position: number): void {
+    checkLockOn(this.#directory);
     writeAllSync(this.#file.fd, data, position);
   }
 

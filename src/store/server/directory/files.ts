@@ -13,6 +13,7 @@ import {
 } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { stateFile } from '../../../cluster/identity/index.ts';
+import { checkLockOn } from '../../../persistence/disk/directory-lock.ts';
 import type { Disk } from '../../../persistence/disk/disk.ts';
 import { nodeDisk } from '../../../persistence/disk/node-disk.ts';
 import { privateFileMode } from '../../../persistence/disk/private-files.ts';
@@ -107,6 +108,7 @@ export function replaceFile(path: string, contents: string | Uint8Array): void {
     // The process that wrote the file may have ended before the sync.
     syncFile(path);
   } else {
+    checkLockOn(dirname(path));
     const tempPath = `${path}.tmp`;
     writeFileSync(tempPath, contents, { mode: privateFileMode });
     syncFile(tempPath);

@@ -3,6 +3,7 @@
 import { readFileSync } from 'node:fs';
 import { writeFile } from 'node:fs/promises';
 import { dirname } from 'node:path';
+import { checkLockOn } from '../../../persistence/disk/directory-lock.ts';
 import { createDirectory } from '../../../persistence/disk/node-disk.ts';
 import { privateFileMode } from '../../../persistence/disk/private-files.ts';
 import { rename } from '../../../persistence/disk/windows-files.ts';
@@ -40,6 +41,7 @@ export const realFiles: TextFiles = {
   read,
   replace: replaceFile,
   async replaceUnsynced(path, text) {
+    checkLockOn(dirname(path));
     await writeFile(`${path}.tmp`, text, { mode: privateFileMode });
     await rename(`${path}.tmp`, path);
   },

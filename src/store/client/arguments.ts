@@ -3,6 +3,7 @@
 import { isUint8Array } from 'node:util/types';
 import { closestName, describeValue, isPromise } from '../../common/options.ts';
 import { isMap, isSet } from '../../common/realm.ts';
+import { fromByteString, hasLoneSurrogate, toByteString } from './byte-strings.ts';
 
 /**
  * A list of unsupported option names, with the advice to show if a caller uses one of them. If the caller also sets the
@@ -137,15 +138,11 @@ export function boundOf(signature: Signature, key: unknown, name: string): strin
     throw wrongTypeError(signature, name, 'a string', key);
   }
   if (Buffer.byteLength(key) === key.length) return key;
-  if (hasLoneSurrogate(key))
+  const bytes = toByteString(key);
+  if (hasLoneSurrogate(key) && fromByteString(bytes) !== key)
     throw usageError(signature, `${name} ${describeValue(key)} contains a lone surrogate`);
-  return Buffer.from(key).toString('latin1');
+  return bytes;
 }
-
-/**
- * Whether a string has an unpaired surrogate. UTF-8 cannot encode those, so distinct strings would get the same bytes.
- */
-export const hasLoneSurrogate = (text: string): boolean => /\p{Surrogate}/u.test(text);
 
 /** Converts a number, a bigint or a numeric string, such as an environment variable. Returns NaN otherwise. */
 export function numberOf(value: unknown): number {

@@ -1,14 +1,11 @@
 /** Codecs convert values to and from bytes. Keys are always strings. */
 
-import { isMap, isSet, isUint8Array } from 'node:util/types';
+import { isUtf8 } from 'node:buffer';
+import { isUint8Array } from 'node:util/types';
 import { isPromise } from '../../common/options.ts';
-import {
-  describeArgument,
-  hasLoneSurrogate,
-  type Signature,
-  usageError,
-  wrongTypeError,
-} from './arguments.ts';
+import { describeArgument, type Signature, usageError, wrongTypeError } from './arguments.ts';
+import { hasLoneSurrogate } from './byte-strings.ts';
+import { fromJson, toJson } from './exact-json.ts';
 import { signatures } from './signatures.ts';
 
 /** Converts values to bytes and back. */
@@ -19,7 +16,7 @@ export interface Codec<Value> {
   decode(bytes: Uint8Array): Value;
 }
 
-/** Stores strings as UTF-8. */
+/** Stores strings as UTF-8. Reading a value that is not UTF-8 throws a TypeError. */
 export const text: Codec<string> = {
   encode(value) {
     if (typeof value !== 'string') {
@@ -37,14 +34,18 @@ export const text: Codec<string> = {
     }
     return encoded;
   },
-  decode: (bytes) => Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length).toString(),
+  decode(bytes) {
+    if (!isUtf8(bytes)) throw new TypeError('it is not valid UTF-8. Read it with the bytes codec');
+    return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length).toString();
+  },
 };
 
 /** Stores raw bytes without conversion. */
 export const bytes: Codec<Uint8Array> = { encode: (value) => value, decode: (value) => value };
 
 /**
- * Stores values as JSON. Decoded values are not validated against `Value`.
+ * Stores plain data as JSON. A value that would change, such as a Date or an integer above 2^53 that another program
+ * has stored, makes the call throw. Decoded values are not validated against `Value`.
  *
  * @throws TypeError if it is called with an argument
  */
@@ -58,36 +59,12 @@ export function json<Value>(): Codec<Value> {
   }
   return {
     encode: (value) => Buffer.from(toJson(value)),
-    decode: (stored) => JSON.parse(text.decode(stored)),
+    decode: (stored) => fromJson(text.decode(stored)),
   };
 }
-
-/** Serializes a value as JSON. @throws TypeError if JSON cannot represent the value, such as a Map */
-function toJson(value: unknown): string {
-  const serialized: string | undefined = JSON.stringify(value);
-  if (serialized === undefined || (serialized === 'null' && typeof value === 'number'))
-    throw notJsonError(value);
-  if (!serialized.includes('{}')) return serialized;
-  return JSON.stringify(value, (_, part: unknown) => {
-    if (isPromise(part) || isMap(part) || isSet(part) || isOpaque(part)) throw notJsonError(part);
-    return part;
-  });
-}
-
-/** Whether `JSON.stringify` would drop all of the value's content, as for an Error, a RegExp or a generator. */
-const isOpaque = (part: unknown): boolean =>
-  /Error|RegExp|ArrayBuffer|Generator|Iterator/.test(Object.prototype.toString.call(part)) &&
-  Object.keys(part as object).length === 0;
-
-const notJsonError = (value: unknown): TypeError =>
-  new TypeError(`JSON cannot represent ${describeArgument(value)}`);
 
 /** @throws TypeError if `codec` lacks `encode` or `decode` */
 export function checkCodec<Value>(signature: Signature, codec: Codec<Value>): void {
   if (typeof codec?.encode === 'function' && typeof codec.decode === 'function') return;
   throw wrongTypeError(signature, 'the codec', 'text, json(), bytes or { encode, decode }', codec);
 }
-
-/** Converts a string to its UTF-8 byte string, which has one character per byte. */
-export const toByteString = (value: string): string => Buffer.from(value).toString('latin1');
-export const fromByteString = (value: string): string => Buffer.from(value, 'latin1').toString();

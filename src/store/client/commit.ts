@@ -21,7 +21,8 @@ import {
   usageError,
   wrongTypeError,
 } from './arguments.ts';
-import { type Codec, fromByteString } from './codecs.ts';
+import { fromByteString } from './byte-strings.ts';
+import type { Codec } from './codecs.ts';
 import { type Entry, toEntry, toStored, withContext } from './entries.ts';
 import { type Keys, keysOf } from './keys.ts';
 import { type Lease, type Lifetime, leaseIdOf, lifetimeOf } from './lease.ts';

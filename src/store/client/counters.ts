@@ -16,8 +16,8 @@ import {
   txnResponse,
 } from '../api/kv.ts';
 import { codes } from '../rpc/grpc/status.ts';
+import { fromByteString } from './byte-strings.ts';
 import type { Channel } from './channel.ts';
-import { fromByteString } from './codecs.ts';
 import { compareTargets, getOperation } from './commit.ts';
 import { StoreError } from './errors.ts';
 import type { TtlLeases } from './ttl-leases.ts';

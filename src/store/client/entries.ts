@@ -4,7 +4,8 @@ import { isAnyArrayBuffer, isUint8Array } from 'node:util/types';
 import { messageOf } from '../../common/message-of.ts';
 import type { KeyValue } from '../api/kv.ts';
 import { describeArgument } from './arguments.ts';
-import { type Codec, fromByteString, text } from './codecs.ts';
+import { fromByteString } from './byte-strings.ts';
+import { type Codec, text } from './codecs.ts';
 
 /** A key with its value and revisions (etcd's `KeyValue`). */
 export interface Entry<Value> {
@@ -25,7 +26,10 @@ export function toEntry<Value>(codec: Codec<Value>, kv: KeyValue): Entry<Value> 
 }
 
 /** Decodes a stored value. @throws the codec's error, with the key added to the message */
-export function fromStored<Value>(codec: Codec<Value>, { key, value }: KeyValue): Value {
+export function fromStored<Value>(
+  codec: Codec<Value>,
+  { key, value }: Pick<KeyValue, 'key' | 'value'>,
+): Value {
   try {
     return codec.decode(Buffer.from(value, 'latin1'));
   } catch (error) {

@@ -104,7 +104,18 @@ export function connect<Value>(
   checkOptionTypes('connect', options, optionKinds);
   lastArgument(signatures.connect, [options, ...extra], 0);
   const endpoints = parseEndpoints(options.endpoints, options.tls ?? undefined);
+  checkTlsIsSet(options);
   checkHints(signatures.connect, options);
   const { auth, codec, timeoutMs } = settingsOf(signatures.connect, options);
   return new StoreClient(new Channel(endpoints, timeoutMs, auth), codec);
+}
+
+/** Refuses to connect in plain text because `tls` is unset by accident, as by a missing environment variable. */
+function checkTlsIsSet(options: Pick<ConnectOptions<unknown>, 'endpoints' | 'tls'>): void {
+  if (!('tls' in options) || options.tls) return;
+  const ambiguous = options.endpoints.find((it) => !/^(?:https?:\/\/|unixs?:\D)/.test(it));
+  if (ambiguous === undefined) return;
+  throw new TypeError(
+    `connect: the option tls is ${options.tls}, so nothing would be encrypted. Give it a value. If this is intended, leave tls out, or write http://${ambiguous}`,
+  );
 }

@@ -16,9 +16,10 @@ import {
 import { afterPrefix } from '../api/prefix.ts';
 import { eventTypes } from '../api/watch.ts';
 import { codes } from '../rpc/grpc/status.ts';
+import { toByteString } from './byte-strings.ts';
 import type { CallOptions } from './call.ts';
 import type { Channel } from './channel.ts';
-import { bytes, toByteString } from './codecs.ts';
+import { bytes } from './codecs.ts';
 import { compareTargets, getOperation, putOperation } from './commit.ts';
 import { StoreError } from './errors.ts';
 import { prefixSpan, type Span } from './keys.ts';

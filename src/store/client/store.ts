@@ -30,9 +30,10 @@ import {
   signalOf,
   wrongTypeError,
 } from './arguments.ts';
+import { fromByteString } from './byte-strings.ts';
 import type { CallOptions } from './call.ts';
 import type { Channel } from './channel.ts';
-import { type Codec, checkCodec, fromByteString } from './codecs.ts';
+import { type Codec, checkCodec } from './codecs.ts';
 import {
   type Commit,
   type CommitResult,

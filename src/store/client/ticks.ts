@@ -17,9 +17,9 @@ import {
 } from '../api/kv.ts';
 import { codes } from '../rpc/grpc/status.ts';
 import { keyOf, usageError, wrongTypeError } from './arguments.ts';
+import { fromByteString } from './byte-strings.ts';
 import type { CallOptions } from './call.ts';
 import type { Channel } from './channel.ts';
-import { fromByteString } from './codecs.ts';
 import { compareTargets, getOperation } from './commit.ts';
 import { StoreError } from './errors.ts';
 import { signatures } from './signatures.ts';

@@ -4,6 +4,7 @@ import {
   compare,
   deleteRangeRequest,
   type KeyValue,
+  type PutRequest,
   type RangeRequest,
   type RangeResponse,
   rangeRequest,
@@ -21,7 +22,7 @@ import { isWithin, type Span } from './keys.ts';
 import type { Lifetime } from './lease.ts';
 import { pagesOf } from './range.ts';
 import type { TrackedRead } from './tracked-read.ts';
-import type { TtlLeases } from './ttl-leases.ts';
+import type { PlannedOperation, TtlLeases } from './ttl-leases.ts';
 
 /** One attempt to run an optimistic transaction. Keys are byte strings (one character per byte). */
 export class TransactionAttempt<Value> {
@@ -45,7 +46,7 @@ export class TransactionAttempt<Value> {
   /** The parts of ranges that were read. */
   readonly #scanned = new Set<Span>();
   /** The transaction's buffered puts. The commit applies them after the buffered deletions. */
-  readonly #puts = new Map<string, { readonly value: Value; readonly lifetime: Lifetime }>();
+  readonly #puts = new Map<string, PlannedOperation>();
   readonly #deletedKeys = new Set<string>();
   readonly #deletedRanges: Span[] = [];
 
@@ -57,7 +58,8 @@ export class TransactionAttempt<Value> {
 
   async get(key: string): Promise<Value | undefined> {
     const put = this.#puts.get(key);
-    if (put !== undefined || this.#isDeleted(key)) return put?.value;
+    if (put !== undefined) return this.#valueOf(put);
+    if (this.#isDeleted(key)) return undefined;
     if (this.#values.has(key)) return this.#values.get(key);
     return this.#recordRead(key, (await this.#read({ key })).kvs[0]);
   }
@@ -81,15 +83,16 @@ export class TransactionAttempt<Value> {
       if (put === undefined && this.#isDeleted(key)) continue;
       scanned.rangeEnd = `${key}\0`;
       this.#scanned.add(scanned);
-      yield [key, put === undefined ? (this.#recordRead(key, kv) as Value) : put.value];
+      yield [key, put === undefined ? (this.#recordRead(key, kv) as Value) : this.#valueOf(put)];
     }
     scanned.rangeEnd = span.rangeEnd;
     this.#scanned.add(scanned);
   }
 
   put(key: string, value: Value, lifetime: Lifetime): void {
+    // Encode now, because the caller may change the value before the commit.
+    this.#puts.set(key, putOperation(this.#codec, key, value, lifetime));
     this.#deletedKeys.delete(key);
-    this.#puts.set(key, { value, lifetime });
   }
 
   delete(span: Span): void {
@@ -116,9 +119,7 @@ export class TransactionAttempt<Value> {
       ...deletions.map((span) =>
         requestOp.create({ requestDeleteRange: deleteRangeRequest.create(span) }),
       ),
-      ...[...this.#puts].map(([key, { value, lifetime }]) =>
-        putOperation(this.#codec, key, value, lifetime),
-      ),
+      ...this.#puts.values(),
     ];
     if (writes.length === 0) return true;
     const target = compareTargets.modRevision;
@@ -133,6 +134,10 @@ export class TransactionAttempt<Value> {
     ];
     const response = await expiry.send(guardedTxn(unchanged, writes), this.#options(false));
     return txnResponse.decode(response).succeeded;
+  }
+
+  #valueOf({ requestPut }: PlannedOperation): Value {
+    return fromStored(this.#codec, requestPut as PutRequest);
   }
 
   #isDeleted(key: string): boolean {

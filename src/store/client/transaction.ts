@@ -12,8 +12,9 @@ import {
   type Signature,
   usageError,
 } from './arguments.ts';
+import { fromByteString } from './byte-strings.ts';
 import type { Channel } from './channel.ts';
-import { type Codec, fromByteString } from './codecs.ts';
+import type { Codec } from './codecs.ts';
 import { isCompacted, StoreError } from './errors.ts';
 import { type Keys, keysOf, type Span } from './keys.ts';
 import { type Lease, lifetimeOf, type PutOptions, putOptionsOf } from './lease.ts';

@@ -70,7 +70,7 @@ test('an invalid client argument throws a TypeError that shows the usage, and wr
     [() => Array.from(store.watch('k')), /with for await/],
     [() => Array.from(store.follow('k')), /with for await/],
     [() => store.range('k', { limit: 1, after: 'j' }), /where they begin/],
-    [() => numbers.put('n', 1n), /"n".*BigInt/],
+    [() => numbers.put('n', 1n), /"n".*JSON cannot represent the bigint 1/],
     [() => untyped(client.withCodec(bytes)).put('n', new Uint16Array(1)), /"n".*Uint8Array/],
     [() => store.get({ prefix: 'k' }), /^get\(key.*must be a string/],
     [() => store.get('k', 5), /the options must be an object/],

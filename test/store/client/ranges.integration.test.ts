@@ -1,7 +1,13 @@
 /** Tests range reads: their revision, their `limit` option, and conflict detection in transactions. */
 
 import assert from 'node:assert/strict';
-import { connect, type StoreClient, type Transaction } from '../../../src/store/client/index.ts';
+import {
+  connect,
+  json,
+  type StoreClient,
+  type Transaction,
+} from '../../../src/store/client/index.ts';
+import { hangMs } from '../../support/process.ts';
 import { testWithBothStores } from './stores.ts';
 
 async function keysIn(entries: AsyncIterable<{ readonly key: string }>): Promise<string[]> {
@@ -117,3 +123,31 @@ testWithBothStores(
     await assert.rejects(store.compact(0), TypeError);
   },
 );
+
+testWithBothStores(
+  'keys that are not UTF-8 stay distinct, and can be passed back',
+  async (start) => {
+    using store = connect({ endpoints: [await start()], timeoutMs: hangMs });
+    for (const byte of [0xfe, 0xff]) await store.put(Buffer.of(0x6b, byte) as never, `${byte}`);
+    const { value: values } = await store.follow({ prefix: 'k' }).next();
+    assert.equal(values?.size, 2);
+    for await (const entry of store.range({ prefix: 'k' })) {
+      assert.equal(await store.get(entry.key), entry.value);
+      assert.ok((await store.commit({ if: [entry], do: [{ delete: entry.key }] })).succeeded);
+    }
+    assert.equal(await store.count({ prefix: 'k' }), 0);
+  },
+);
+
+testWithBothStores('a transaction stores a value as it was when it was put', async (start) => {
+  const codec = json<{ n: number }>();
+  using store = connect({ endpoints: [await start()], timeoutMs: hangMs, codec });
+  await store.transaction(async (tx) => {
+    const value = { n: 1 };
+    tx.put('first', value);
+    value.n = 2;
+    tx.put('second', value);
+    assert.deepEqual(await tx.get('first'), { n: 1 });
+  });
+  assert.deepEqual([await store.get('first'), await store.get('second')], [{ n: 1 }, { n: 2 }]);
+});

@@ -6,7 +6,7 @@ import { type AccessState, root } from '../../mvcc/access.ts';
 import { bool, bytes, message, repeated, text } from '../../rpc/protobuf/fields.ts';
 import { MessageType } from '../../rpc/protobuf/message-type.ts';
 import { toMessage, toPermission } from '../machine/access-changes.ts';
-import { isBcrypt } from '../passwords/bcrypt.ts';
+import { unknownPassword } from '../passwords/passwords.ts';
 import { decodeInt64, encodeInt64 } from './schema.ts';
 
 interface UserOptions {
@@ -43,10 +43,10 @@ const keys = {
   isEnabled: 'authEnabled',
   revision: 'authRevision',
   /**
-   * The key that records whether authentication is enabled in raftwright. etcd cannot verify raftwright's own password
-   * hashes and would reject every login, so if any user has such a hash, `authEnabled` is written as false. etcd never
-   * reads, changes or deletes this key, so it can become stale. To detect that, since 0.4.0 the flag byte is followed
-   * by the keyspace revision and the auth revision.
+   * Marks a backup of raftwright, and records whether authentication was enabled. Backups of versions up to 0.7.0
+   * depend on it, because they have `authEnabled` false if any password was hashed with scrypt. etcd never reads,
+   * changes or deletes this key, so it can become stale. To detect that, since 0.4.0 the flag byte is followed by the
+   * keyspace revision and the auth revision.
    */
   isEnabledInStore: 'authEnabledInRaftwright',
 } as const;
@@ -59,10 +59,9 @@ export function userEntries(
   keysRevision: number,
 ): { readonly [bucket: string]: readonly Entry[] } {
   const marker = (isEnabled ? '\x01' : '\0') + encodeInt64(keysRevision) + encodeInt64(revision);
-  const canLogIn = users.every(({ password }) => password === '' || isBcrypt(password));
   return {
     auth: [
-      { key: keys.isEnabled, value: Buffer.of(isEnabled && canLogIn ? 1 : 0) },
+      { key: keys.isEnabled, value: Buffer.of(isEnabled ? 1 : 0) },
       { key: keys.isEnabledInStore, value: Buffer.from(marker, 'latin1') },
       { key: keys.revision, value: Buffer.from(encodeInt64(revision), 'latin1') },
     ],
@@ -76,9 +75,6 @@ export function userEntries(
     }),
   };
 }
-
-/** A bcrypt hash that no known password matches. */
-export const unknownPassword: string = `$2a$10$${'.'.repeat(53)}`;
 
 /**
  * The users and roles in a database file. If raftwright wrote the file, etcd and raftwright interpret it differently.

@@ -2,6 +2,7 @@
 
 import { phrase, setting } from '../../../common/phrase.ts';
 import { maxCost } from '../passwords/bcrypt.ts';
+import { minBcryptCost } from '../passwords/passwords.ts';
 import { defaults } from './flag-table.ts';
 import { FlagError, parseDuration } from './flag-values.ts';
 import type { RawFlags } from './raw-flags.ts';
@@ -25,14 +26,14 @@ export interface AuthFlags {
   readonly tokenTtlMs: number;
   /** The JWT settings. Null for simple tokens, which members keep in memory. */
   readonly signing: SigningFlags | null;
-  /** New password hashes are at least as expensive to compute as bcrypt at this cost. */
+  /** The bcrypt cost of new password hashes. A value below `minBcryptCost` has no effect. */
   readonly bcryptCost: number;
 }
 
 /** @throws FlagError */
 export function authFlagsOf(rawFlags: RawFlags): AuthFlags {
   const bcryptCost = rawFlags.integer('bcrypt-cost', 0, maxCost);
-  if (bcryptCost <= 10) rawFlags.ignore('bcrypt-cost', 'passwords are hashed with scrypt');
+  if (bcryptCost < minBcryptCost) rawFlags.ignore('bcrypt-cost', `the minimum is ${minBcryptCost}`);
   return {
     tokenTtlMs:
       1000 * (rawFlags.integer('auth-token-ttl', 0) || Number(defaults['auth-token-ttl'])),

@@ -1,4 +1,7 @@
-/** Password hashing with scrypt. A hash has the format `scrypt:COST:SALT:KEY`. */
+/**
+ * Password hashing. Hashes use bcrypt, so that they also work in etcd after a restore. A password that is too long for
+ * bcrypt uses scrypt, as do stored hashes of versions up to 0.7.0. Such a hash has the format `scrypt:COST:SALT:KEY`.
+ */
 
 import { randomBytes, scrypt, timingSafeEqual } from 'node:crypto';
 import { backgroundIo, shortTaskLane } from '../../../common/background-io.ts';
@@ -22,19 +25,22 @@ function derive(password: string, salt: Buffer, bits: number): Promise<Buffer> {
   return backgroundIo.run(shortTaskLane, hash);
 }
 
-/**
- * Hashes a password with scrypt, or with bcrypt if `bcryptCost` is above 10, which makes bcrypt the costlier of the
- * two.
- */
+/** The lowest bcrypt cost of new hashes, which is etcd's default. */
+export const minBcryptCost = 10;
+
+/** bcrypt ignores the rest of a longer password, and etcd refuses it. */
+const maxBcryptBytes = 72;
+
+/** A bcrypt hash that no known password matches. */
+export const unknownPassword: string = `$2a$${minBcryptCost}$${'.'.repeat(53)}`;
+
 export async function hashPassword(
   password: string,
-  bcryptCost = 10,
+  bcryptCost: number = minBcryptCost,
   onStep?: OnStep,
 ): Promise<string> {
-  // bcrypt reads only the first 72 bytes.
-  if (bcryptCost > 10 && Buffer.byteLength(password) <= 72) {
-    return bcryptHash(password, bcryptCost, onStep);
-  }
+  if (Buffer.byteLength(password) <= maxBcryptBytes)
+    return bcryptHash(password, Math.max(bcryptCost, minBcryptCost), onStep);
   const salt = randomBytes(16);
   const key = await derive(password, salt, costBits);
   return [method, costBits, salt.toString('base64'), key.toString('base64')].join(':');
@@ -50,14 +56,10 @@ export async function isPassword(
   hash: string,
   onStep?: OnStep,
 ): Promise<boolean> {
-  if (isBcrypt(hash)) return isBcryptPassword(password, hash, onStep);
   const [name, bits, salt = '', key = ''] = hash.split(':');
-  const isKnown = name === method;
+  if (name !== method)
+    return isBcryptPassword(password, isBcrypt(hash) ? hash : unknownPassword, onStep);
   const expected = Buffer.from(key, 'base64');
-  const derived = await derive(
-    password,
-    Buffer.from(salt, 'base64'),
-    isKnown ? Number(bits) : costBits,
-  );
-  return isKnown && expected.length === derived.length && timingSafeEqual(derived, expected);
+  const derived = await derive(password, Buffer.from(salt, 'base64'), Number(bits));
+  return expected.length === derived.length && timingSafeEqual(derived, expected);
 }

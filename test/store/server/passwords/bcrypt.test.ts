@@ -27,10 +27,18 @@ test('hashes in other formats, or with an excessive cost, are not accepted as bc
   }
 });
 
-test('a --bcrypt-cost above 10 selects bcrypt over scrypt, unless bcrypt would truncate the password', async () => {
-  const hash = await hashPassword('secret', 11);
-  assert.match(hash, /^\$2a\$11\$/);
+test('new hashes use bcrypt with a cost of at least 10, unless bcrypt would truncate the password', async () => {
+  const hash = await hashPassword('secret');
+  assert.match(hash, /^\$2a\$10\$/);
   assert.ok(await isPassword('secret', hash));
-  assert.match(await hashPassword('secret', 10), /^scrypt:/);
-  assert.match(await hashPassword('x'.repeat(73), 11), /^scrypt:/);
+  assert.match(await hashPassword('secret', 4), /^\$2a\$10\$/);
+  assert.match(await hashPassword('secret', 11), /^\$2a\$11\$/);
+  const long = await hashPassword('x'.repeat(73));
+  assert.match(long, /^scrypt:/);
+  assert.ok(await isPassword('x'.repeat(73), long));
+  assert.equal(await isPassword('x'.repeat(72), long), false);
+});
+
+test('no password matches the hash of an unknown user', async () => {
+  assert.equal(await isPassword('', ''), false);
 });

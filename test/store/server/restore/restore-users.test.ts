@@ -80,9 +80,18 @@ test('a restored user can be given a password, unless it was created as a no-pas
   assert.equal(await isPassword('', password), false);
 });
 
+test('a backup keeps authentication on in etcd, even if etcd cannot verify a password hash', () => {
+  const users = [{ name: 'root', password: 'scrypt:', since: 1, roles: ['root'] }];
+  const { inEtcd, inStore } = readStoredUsers(userEntries({ ...annWith(), users }, 20));
+  assert.deepEqual([inEtcd.isEnabled, inStore.isEnabled], [true, true]);
+});
+
 test('readStoredUsers reads whether auth was enabled in a backup, and detects if etcd has since changed keys or users', () => {
   const users = [{ name: 'root', password: 'scrypt:', since: 1, roles: ['root'] }];
-  const buckets = userEntries({ ...annWith(), users }, 20);
+  const written = userEntries({ ...annWith(), users }, 20);
+  // Versions up to 0.7.0 turned etcd's flag off for a user like this one.
+  const etcdFlag = { key: 'authEnabled', value: Buffer.of(0) };
+  const buckets: Buckets = { ...written, auth: [...(written['auth'] ?? []), etcdFlag] };
   const withAuth = (key: string, value: Buffer): Buckets => ({
     ...buckets,
     auth: [...(buckets['auth'] ?? []), { key, value }],

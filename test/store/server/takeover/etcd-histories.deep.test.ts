@@ -228,6 +228,9 @@ for (const version of ['3.5.16', '3.6'] as const) {
 
     const etcdCluster = etcdClusterOf(t, releases[version], lateCommits);
     await etcdCluster.bootstrap(['a'], ['etcdutl', 'snapshot', 'restore', backup]);
+    etcdCluster.isRoot = true;
+    await etcdCluster.call('auth/disable');
+    etcdCluster.isRoot = false;
     await etcdCluster.write();
     const { restoreOutput } = await etcdCluster.compare({ fixture: `back-from-${version}` });
     assert.match(restoreOutput, /authentication is off, as in etcd/);

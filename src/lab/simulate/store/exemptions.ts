@@ -15,8 +15,6 @@ export const exemptions = {
     'the database size or quota check is inexact while the size is being measured or changed',
   overtaken: 'a lock request fails because authentication is enabled while it runs',
   ownLease: 'a lock request fails because the lease that the member created for it has ended',
-  reusedLeaseId:
-    'a lease ends early, because it takes the ID of a lease that is revoked just as it expires',
   largeRevision:
     "a watch is cancelled because the events of one revision exceed the member's size limit",
   lostHistory: 'a watch is cancelled because the member no longer retains its history',

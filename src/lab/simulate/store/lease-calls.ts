@@ -12,8 +12,6 @@ interface LeaseGuarantee {
   /** The index in the model history at which the guarantee begins. */
   readonly historyIndex: number;
   readonly untilMs: number;
-  /** Whether an earlier lease still had this ID when the grant was sent. */
-  readonly isIdReused?: boolean;
 }
 
 export class LeaseCalls {
@@ -38,20 +36,15 @@ export class LeaseCalls {
 
   async grant(client: Client, id: bigint, ttl: number): Promise<Reply<unknown>> {
     const startMs = this.#context.world.clock.now();
-    const isIdReused = this.#context.modelHistory.model.state.leases.has(id);
     const reply = await client.write(grant(id, ttl));
     const { answer } = reply;
     if (answer && answer.TTL < Math.max(2, ttl))
       this.#reportMismatch(client, grant(id, ttl), answer);
-    if (answer) this.#recordGrant(answer, startMs, isIdReused);
+    if (answer) this.#recordGrant(answer, startMs);
     return reply;
   }
 
-  #recordGrant(
-    answer: { readonly ID: bigint; readonly TTL: number },
-    startMs: number,
-    isIdReused: boolean,
-  ): void {
+  #recordGrant(answer: { readonly ID: bigint; readonly TTL: number }, startMs: number): void {
     // Find the history entry of the last grant of this ID.
     const has = this.#context.modelHistory.entries.map(({ state }) => state.leases.has(answer.ID));
     const historyIndex = has.lastIndexOf(false, has.lastIndexOf(true)) + 1;
@@ -61,7 +54,7 @@ export class LeaseCalls {
     )
       return;
     const untilMs = startMs + 1000 * answer.TTL;
-    this.#addGuarantee({ id: answer.ID, historyIndex, untilMs, isIdReused });
+    this.#addGuarantee({ id: answer.ID, historyIndex, untilMs });
   }
 
   renew(client: Client, id: bigint): Promise<Reply<api.LeaseKeepAliveResponse>> {
@@ -178,10 +171,9 @@ export class LeaseCalls {
           each.untilMs > atMs &&
           this.#existsThroughout(id, each.historyIndex, historyIndex),
       );
-      for (const { untilMs, isIdReused } of broken) {
+      for (const { untilMs } of broken) {
         const detail = `lease ${id} expires ${Math.ceil(untilMs - atMs)} ms too early`;
-        if (isIdReused) world.recordExemption('reusedLeaseId');
-        else world.fail('no lease expires early', detail);
+        world.fail('no lease expires early', detail);
       }
     }
   }

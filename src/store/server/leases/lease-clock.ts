@@ -7,6 +7,8 @@
  * - A lease expires one round trip late, because a renewal that was sent in time may still be in flight.
  * - Time during which this process is stalled does not count, because renewals may be waiting in its sockets.
  * - Expiry commands carry the leader's term, and the state machine ignores those from earlier terms.
+ * - An expiry command names leases by ID, so it also ends a lease that is revoked and granted again before the command
+ *   is applied. No lease with such an ID is renewed, and lease-service.ts does not acknowledge its grant.
  */
 
 import type { Clock } from '../../../replica/index.ts';
@@ -36,12 +38,6 @@ const pollMs = 250;
  * second.
  */
 const expiryPauseMs = 100;
-
-/**
- * The deadline of a lease whose expiry has been proposed. Even if the outcome is unknown, the command may be applied at
- * any time, so this leader no longer renews the lease.
- */
-const expiring = Number.NEGATIVE_INFINITY;
 
 interface Timing {
   readonly lease: Lease;
@@ -73,6 +69,8 @@ export class LeaseClock {
    */
   readonly #periods = new Map<number, Set<Timing>>();
   #period = 0;
+  /** The IDs in this leader's expiry commands that may still be applied. */
+  readonly #expiringIds = new Set<bigint>();
   #ages: LeaseAges | null = null;
   /** Resolves when this leader has started timing leases, or has lost leadership. */
   announcement: Promise<void> = Promise.resolve();
@@ -107,20 +105,26 @@ export class LeaseClock {
     this.#isCounting = false;
     this.#timings.clear();
     this.#periods.clear();
+    this.#expiringIds.clear();
     if (term !== null) this.announcement = this.#announce(term);
   }
 
   async #announce(term: number): Promise<void> {
-    while (!(await this.#submit(term, {}))) {
-      if (this.#leaderTerm !== term) return;
-      await wait(this.#options.clock, pollMs);
-    }
-    if (this.#leaderTerm !== term) return;
+    if (!(await this.#commit(term, {}))) return;
     this.#isCounting = true;
     const { ages } = this;
     const allowanceMs = this.#options.allowanceMs();
     for (const lease of ages.leases.all())
       this.#startTiming(lease, ages.remainingMs(lease) + allowanceMs);
+  }
+
+  /** Submits a command until it is applied. Resolves to whether this member is still the leader of `term`. */
+  async #commit(term: number, fields: Partial<LeaseExpiry>): Promise<boolean> {
+    while (term === this.#leaderTerm) {
+      if (await this.#submit(term, fields)) break;
+      await wait(this.#options.clock, pollMs);
+    }
+    return term === this.#leaderTerm;
   }
 
   #submit(term: number, fields: Partial<LeaseExpiry>): Promise<boolean> {
@@ -154,7 +158,7 @@ export class LeaseClock {
     const due: Timing[] = [];
     for (const id of ids) {
       const timing = this.#timingOf(id);
-      if (timing === undefined || timing.isLogging || timing.deadlineMs === expiring) continue;
+      if (timing === undefined || timing.isLogging || this.#expiringIds.has(id)) continue;
       if (!this.#isUnlogged(timing, longLeaseMs / 2)) continue;
       timing.isLogging = true;
       due.push(timing);
@@ -183,7 +187,7 @@ export class LeaseClock {
    */
   renew(id: bigint): number {
     const timing = this.#timingOf(id);
-    if (timing === undefined || timing.deadlineMs === expiring) return 0;
+    if (timing === undefined || this.#expiringIds.has(id)) return 0;
     this.#extend(timing);
     const { longLeaseMs } = this.#options.thresholds;
     if (this.#isUnlogged(timing, longLeaseMs)) return Math.floor(longLeaseMs / 1000);
@@ -191,13 +195,14 @@ export class LeaseClock {
   }
 
   #extend(timing: Timing): void {
-    if (timing.deadlineMs !== expiring) timing.deadlineMs = this.#nowMs + 1000 * timing.lease.ttl;
+    timing.deadlineMs = this.#nowMs + 1000 * timing.lease.ttl;
   }
 
   /** A lease's remaining TTL, in whole seconds; -1 if there is no such lease. */
   remaining(id: bigint): number {
     const timing = this.#timingOf(id);
     if (timing === undefined) return -1;
+    if (this.#expiringIds.has(id)) return 0;
     const seconds = Math.floor((timing.deadlineMs - this.#nowMs) / 1000);
     return Math.max(0, Math.min(seconds, timing.lease.ttl));
   }
@@ -273,11 +278,17 @@ export class LeaseClock {
     const limitMs = this.#elapsedMs - this.#options.roundTripMs();
     const isTracked = ({ lease }: Timing): boolean => this.#timings.has(lease);
     // Meanwhile, the leases may have been renewed, or revoked and granted again with the same id.
-    const due = timings.filter((it) => isTracked(it) && it.holds === 0 && it.deadlineMs <= limitMs);
-    const ids = due.map(({ lease }) => lease.id);
-    for (const timing of due) timing.deadlineMs = expiring;
-    if (ids.length > 0 && (await this.#submit(term, { ids }))) this.expiredCount += ids.length;
-    if (term !== this.#leaderTerm) return;
+    const ids = timings
+      .filter((it) => isTracked(it) && it.holds === 0 && it.deadlineMs <= limitMs)
+      .map(({ lease }) => lease.id)
+      .filter((id) => !this.#expiringIds.has(id));
+    if (ids.length > 0) {
+      for (const id of ids) this.#expiringIds.add(id);
+      // A command with an unknown outcome may be applied at any time, but not after a later one. So repeat it.
+      if (!(await this.#commit(term, { ids }))) return;
+      for (const id of ids) this.#expiringIds.delete(id);
+      this.expiredCount += ids.length;
+    }
     for (const timing of timings) if (isTracked(timing)) this.#schedule(timing);
   }
 }

@@ -55,8 +55,15 @@ export function leaseService(
         checkLeases();
         if (TTL > ttlLimits.max) throw apiError('ttlTooLarge');
         const minSeconds = minTtl(member, electionTimes);
-        const request = { TTL: Math.max(TTL, minSeconds), ID: ID || newLeaseId() };
-        member.proposeAndReply(commandKinds.leaseGrant, leaseGrantRequest.encode(request), call);
+        const request = leaseGrantRequest.encode({
+          TTL: Math.max(TTL, minSeconds),
+          ID: ID || newLeaseId(),
+        });
+        member.command(commandKinds.leaseGrant, request, call, (body, revision) => {
+          const reply = (): void => call.reply(member.header(revision), body);
+          if (ID === 0n) reply();
+          else confirmGrant(times, ID, call, reply);
+        });
       });
     }),
     '/etcdserverpb.Lease/LeaseRevoke': unary((bytes, call) => {
@@ -108,6 +115,17 @@ export function leaseService(
       }, call),
     ),
   };
+}
+
+/**
+ * Calls `reply` once the leader has renewed a new lease whose ID the client chose. The ID may have belonged to a lease
+ * whose expiry is still in flight, and would end the new lease too. The leader then refuses the renewal, and the grant
+ * fails with an unknown outcome.
+ */
+function confirmGrant(times: LeaseTimes, id: bigint, call: UnaryCall, reply: () => void): void {
+  // Do not pass on an error such as "no leader", which would tell the client that the grant had no effect.
+  const fail = (): void => call.fail(apiError('timedOut'));
+  times.ask(true, id, ({ seconds }) => (seconds > 0 ? reply() : fail()), fail);
 }
 
 /** Sends a potentially long list, unless it exceeds the client's memory limit. */

@@ -218,6 +218,23 @@ test('a lease cannot be renewed once its expiry has been proposed', async () => 
   assert.equal(keyspace.leases.size, 0);
 });
 
+test("a lease is not renewed while an earlier lease's expiry with the same ID may still be applied", async () => {
+  let canCommit = true;
+  const { clock, leaseClock, grant, revoke } = start(() => canCommit);
+  leaseClock.lead(1);
+  await clock.advance(10);
+  grant(1n, 2);
+  canCommit = false;
+  await clock.advance(2500);
+  revoke(1n);
+  grant(1n, 10);
+  assert.equal(leaseClock.renew(1n), 0);
+  canCommit = true;
+  await clock.advance(500);
+  grant(1n, 10);
+  assert.equal(leaseClock.renew(1n), 10);
+});
+
 test('ten thousand simultaneous lease expiries are proposed in small batches', async () => {
   const { clock, keyspace, commands, leaseClock, grant } = start();
   leaseClock.lead(1);

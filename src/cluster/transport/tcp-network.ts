@@ -11,6 +11,7 @@ import { checkOptionTypes } from '../../common/options.ts';
 import { isMap } from '../../common/realm.ts';
 import { LinkMeter } from './link-meter.ts';
 import { isBorrowing, type Links, type Network, type NetworkPlace } from './network.ts';
+import { checkTls } from './tcp/check-tls.ts';
 import { maxFrameBytes } from './tcp/frames.ts';
 import { type Address, parseAddress } from './tcp/hello.ts';
 import {
@@ -19,7 +20,6 @@ import {
   type TcpNetworkOptions,
   tcpObserverKinds,
   tcpOptionKinds,
-  tlsOptionKinds,
 } from './tcp/options.ts';
 import { OutgoingLink } from './tcp/outgoing-link.ts';
 import { PeerListener } from './tcp/peer-listener.ts';
@@ -43,11 +43,16 @@ export class TcpNetwork implements Network {
   /** The nodes of this process that are open: normally one. */
   readonly #open = new Set<OpenNode>();
 
-  /** @throws TypeError when an option is misspelt, or an address or a limit is not valid */
+  /** @throws TypeError when an option is misspelt, `tls` has no `ca`, or an address or a limit is not valid */
   constructor(options: TcpNetworkOptions) {
     checkOptionTypes('TcpNetwork', options, tcpOptionKinds);
     const { addresses, tls, observer } = options;
-    if (tls) checkOptionTypes('tls of TcpNetwork', tls, tlsOptionKinds);
+    if (tls) checkTls(tls);
+    else if ('tls' in options) {
+      throw new TypeError(
+        `TcpNetwork: the option tls is ${tls}, so anyone who reaches the port could act as a node. Give it a value. If this is intended, leave tls out`,
+      );
+    }
     if (observer) checkOptionTypes('observer of TcpNetwork', observer, tcpObserverKinds);
     if (!addresses) {
       throw new TypeError(
@@ -128,7 +133,7 @@ export class TcpNetwork implements Network {
    * @throws Error when they cannot be used, or the network has no TLS
    */
   renewTls(tls: NonNullable<TcpNetworkOptions['tls']>): void {
-    checkOptionTypes('tls of TcpNetwork', tls, tlsOptionKinds);
+    checkTls(tls);
     if (this.#tls === undefined) throw new Error('this network was created without tls');
     for (const { listener } of this.#open) listener.renewTls(tls);
     this.#tls = tls;

@@ -455,3 +455,18 @@ test('checkCaller receives the client certificate, and its rejection reason is s
   const refusal = 'refused by a: the certificate of the caller is for raftwright tests';
   await until('b is refused', () => b.events.includes(refusal));
 });
+
+test('TcpNetwork refuses TLS options that would trust every public CA, and an unset tls', () => {
+  const create = (tls: unknown): TcpNetwork =>
+    new TcpNetwork({ addresses: { a: '127.0.0.1:1' }, tls: tls as never });
+  const { key, cert } = trusted;
+  const checkCaller = async (): Promise<null> => null;
+  for (const more of [{}, { ca: undefined }, { ca: '' }, { checkCaller }, { requestCert: false }])
+    assert.throws(() => create({ key, cert, ...more }), /requires ca/);
+  assert.throws(() => create({ key, cert, ca: cert, asCaller: { ca: undefined } }), /asCaller.ca/);
+  assert.throws(() => create({ key, cert, ca: cert }).renewTls({ key, cert }), /requires ca/);
+  assert.throws(() => create(undefined), /the option tls is undefined/);
+  create({ key, cert, rejectUnauthorized: false });
+  create({ key, cert, checkCaller, checkServerIdentity: () => undefined });
+  create({ key, cert, verifier: { ofCaller: checkCaller, ofCalled: () => null } });
+});

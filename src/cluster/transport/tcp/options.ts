@@ -19,6 +19,7 @@ export interface TcpNetworkOptions {
   /**
    * The keys and certificates for both directions, as in node:tls: `key`, `cert` and `ca`. Both
    * sides must present a certificate signed by that CA. Its name is not compared with the node's.
+   * `ca` is required, unless there is a `verifier`, or both `checkCaller` and `checkServerIdentity`.
    * With `rejectUnauthorized: false`, any certificate is accepted: connections are encrypted, but
    * anyone who can reach the port can still impersonate a node.
    * Default: no encryption, and anyone who can reach the port can impersonate a node.

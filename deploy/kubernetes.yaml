@@ -30,6 +30,28 @@ spec:
     - name: metrics
       port: 2381
 ---
+# The peer port checks no permissions, so only members may reach it. This needs a network plugin that enforces policies.
+apiVersion: networking.k8s.io/v1
+kind: NetworkPolicy
+metadata:
+  name: raftwright
+spec:
+  podSelector:
+    matchLabels:
+      app.kubernetes.io/name: raftwright
+  policyTypes: [Ingress]
+  ingress:
+    - from:
+        - podSelector:
+            matchLabels:
+              app.kubernetes.io/name: raftwright
+      ports:
+        - port: 2380
+    # Clients and metrics. Add `from` here to admit only your own pods.
+    - ports:
+        - port: 2379
+        - port: 2381
+---
 apiVersion: policy/v1
 kind: PodDisruptionBudget
 metadata:

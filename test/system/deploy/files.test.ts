@@ -3,6 +3,7 @@
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { test } from 'node:test';
+import { parseAllDocuments } from 'yaml';
 import { parseMemberFlags } from '../../../src/store/server/config/flags.ts';
 import { repositoryFile } from '../../support/process.ts';
 import { composeContainers, deployFile, plainContainer, pods, probeOf } from './files.ts';
@@ -28,6 +29,20 @@ test('each Compose and Kubernetes member enables rejoin, and advertises its own 
 
 test('the startup and liveness probes do not depend on a quorum', () => {
   assert.deepEqual([probeOf('startup'), probeOf('liveness')], ['2381/livez', '2381/livez']);
+});
+
+test('in Kubernetes, only members can reach the peer port', () => {
+  const objects = parseAllDocuments(deployFile('kubernetes.yaml')).map((it) => it.toJS());
+  const specOf = (kind: string) => objects.find((it) => it.kind === kind).spec;
+  const podSelector = specOf('StatefulSet').selector;
+  assert.deepEqual(specOf('NetworkPolicy'), {
+    podSelector,
+    policyTypes: ['Ingress'],
+    ingress: [
+      { from: [{ podSelector }], ports: [{ port: 2380 }] },
+      { ports: [{ port: 2379 }, { port: 2381 }] },
+    ],
+  });
 });
 
 test('the StatefulSet has a placeholder for the image version', () => {

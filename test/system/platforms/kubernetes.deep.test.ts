@@ -62,7 +62,8 @@ async function applyManifest(api: ApiServer): Promise<void> {
   for (const document of parseAllDocuments(deployFile('kubernetes.yaml'))) {
     const object = document.toJS();
     const group = object.apiVersion === 'v1' ? '/api/v1' : `/apis/${object.apiVersion}`;
-    const path = `${group}/namespaces/default/${object.kind.toLowerCase()}s`;
+    const plural = `${object.kind.toLowerCase().replace(/y$/, 'ie')}s`;
+    const path = `${group}/namespaces/default/${plural}`;
     await api.expect(201, 'POST', `${path}?fieldValidation=Strict`, object);
   }
 }

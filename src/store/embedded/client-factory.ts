@@ -1,18 +1,12 @@
-/** Creates the client that `startStore` and `startCluster` return, and sets up the `root` user. */
+/** Creates the client that `startStore` and `startCluster` return, and checks the password of `root`. */
 
 import { readFileSync } from 'node:fs';
 import { messageOf } from '../../common/message-of.ts';
-import {
-  authStatusResponse,
-  roleRequest,
-  userAddRequest,
-  userGrantRoleRequest,
-} from '../api/auth.ts';
-import { isApiError } from '../api/errors.ts';
 import { Channel } from '../client/channel.ts';
 import { dialerOf } from '../client/connecting.ts';
 import type { Endpoint, TlsDialer } from '../client/endpoint.ts';
 import { parseEndpoints } from '../client/endpoints.ts';
+import { isTimeoutOrUnavailable } from '../client/errors.ts';
 import { StoreClient, StoreError } from '../client/index.ts';
 import { settingsOf } from '../client/settings.ts';
 import { readTls } from '../client/tls-options.ts';
@@ -58,12 +52,11 @@ function endpointOf({ endpoints, tls }: MemberAccess): Endpoint {
 }
 
 /**
- * If `rootPassword` is set, creates the user `root` and enables authentication, unless it is already enabled. Safe to
- * run on several members at once. Retries until the member stops.
+ * If `rootPassword` is set, logs in with it at a member that is ready. Retries until the member stops.
  *
  * @throws StoreError when `root` has a different password
  */
-export async function enableAuth(
+export async function checkRootPassword(
   member: MemberThread,
   { rootPassword: password }: ClusterOptions<unknown>,
 ): Promise<void> {
@@ -71,25 +64,14 @@ export async function enableAuth(
   const endpoint = endpointOf(await member.listening);
   const channel = new Channel([endpoint], undefined, { name: 'root', password });
   void member.ended.then(() => channel.close());
-  const call = async (method: string, request: Uint8Array = Buffer.alloc(0)): Promise<Buffer> => {
+  const logIn = async (): Promise<void> => {
     try {
-      return await channel.call(`/etcdserverpb.Auth/${method}`, request, { isRepeatable: true });
+      await channel.metadata();
     } catch (error) {
       if (!(error instanceof StoreError)) throw error;
-      if (isApiError(error, 'userExists', 'roleExists')) return Buffer.alloc(0);
-      const isTransient = error.code === codes.unavailable || error.code === codes.deadlineExceeded;
-      if (isTransient) return call(method, request);
+      if (isTimeoutOrUnavailable(error)) return logIn();
       throw new StoreError(error.code, `rootPassword cannot be used: ${error.message}`, false);
     }
   };
-  try {
-    while (!authStatusResponse.decode(await call('AuthStatus')).enabled) {
-      await call('UserAdd', userAddRequest.encode({ name: 'root', password }));
-      await call('RoleAdd', roleRequest.encode({ role: 'root' }));
-      await call('UserGrantRole', userGrantRoleRequest.encode({ user: 'root', role: 'root' }));
-      await call('AuthEnable');
-    }
-  } finally {
-    channel.close();
-  }
+  await logIn().finally(() => channel.close());
 }

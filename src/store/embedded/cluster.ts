@@ -4,12 +4,11 @@ import { randomInt, randomUUID } from 'node:crypto';
 import { describeValue } from '../../common/options.ts';
 import { systemCodeOf } from '../../common/system-remedy.ts';
 import type { StoreClient } from '../client/index.ts';
-import { clientFactory, enableAuth } from './client-factory.ts';
+import { clientFactory } from './client-factory.ts';
 import { type ClusterMember, ClusterMembers } from './cluster-members.ts';
 import { createTemporaryDirectory, removeTemporaryDirectory } from './directories.ts';
 import { localMembers } from './local-members.ts';
 import { logOf } from './log.ts';
-import type { MemberThread } from './member-thread.ts';
 import {
   type ClusterOptions,
   checkOptions,
@@ -110,7 +109,6 @@ async function startAt<Value>(
     const { threads } = members;
     client = clientOf(await Promise.all(threads.map(({ listening }) => listening)));
     await Promise.all(threads.map(({ ready }) => ready));
-    await enableAuth(threads[0] as MemberThread, options);
   } catch (error) {
     await stop();
     throw error;

@@ -3,7 +3,7 @@
 /** The log levels, in increasing severity. */
 export type LogLevel = 'debug' | 'info' | 'warn' | 'error' | 'panic' | 'fatal';
 
-/** Describes how a member is embedded, so that its messages can refer to `startStore` options instead of flags. */
+/** What a member needs to know about the options of `startStore`, besides its flags. */
 export interface Embedding {
   /** The names of the command-line flags that the application passed explicitly in the `flags` option. */
   readonly writtenFlags: readonly string[];
@@ -11,6 +11,9 @@ export interface Embedding {
   readonly ctlFlags: readonly string[];
   /** Whether the option `listen` is set. */
   readonly hasListen: boolean;
+  readonly rootPassword: string | null;
+  /** Whether the store has both peers and users, so that a client must not be able to act as a member. */
+  readonly guardsPeerPort: boolean;
 }
 
 export interface ThreadData {

@@ -31,8 +31,8 @@ export interface TlsFiles {
   readonly certFile: string;
   readonly keyFile: string;
   /**
-   * The CA that issues all member and client certificates. Unless `--peer-cert-allowed-cn` is set, a client certificate
-   * is therefore also accepted as a member's.
+   * The CA that issues all member and client certificates. With `peers` and a password, `flags` must therefore name
+   * the members' certificates, as `--peer-cert-allowed-cn` does.
    */
   readonly caFile: string;
 }
@@ -51,7 +51,10 @@ export interface BackupOptions {
 export interface ClusterOptions<Value> {
   /** Encrypts all connections. Members and clients must present a certificate. */
   readonly tls?: TlsFiles | undefined;
-  /** Creates the user `root` and enables authentication, unless it is already enabled. `client` logs in as `root`. */
+  /**
+   * Creates the user `root` and enables authentication before any client is served, unless it is already enabled.
+   * `client` logs in as `root`.
+   */
   readonly rootPassword?: string | undefined;
   /** The credentials with which the returned `client` logs in, if it should not log in as `root`. */
   readonly auth?: Credentials | undefined;
@@ -65,7 +68,10 @@ export interface ClusterOptions<Value> {
   readonly flags?: readonly string[] | undefined;
 }
 
-/** The options of `startStore`. */
+/**
+ * The options of `startStore`. Leave out `directory`, `peers`, `backups`, `tls` or `rootPassword` if you do not want it:
+ * `undefined` is refused.
+ */
 export interface StoreOptions<Value> extends ClusterOptions<Value> {
   /** This member's name among `peers`. */
   readonly name?: string | undefined;
@@ -125,6 +131,31 @@ export function checkOptions<Options extends object>(
   throw new TypeError(`${label}: unknown option ${unknown}: ${advice}`);
 }
 
+/** What would happen if each of these options were treated as missing. */
+const risks = {
+  peers: 'each replica would be a separate cluster, with its own keys, locks and leader',
+  directory: 'all data would be deleted when the store stops',
+  rootPassword: 'anyone who reaches the store could read and change the data',
+  tls: 'nothing would be encrypted',
+  backups: 'the store would take no backups',
+} as const;
+
+/**
+ * Rejects an option that protects data, if it is present but undefined or null, as when an environment variable is not
+ * set.
+ *
+ * @throws TypeError
+ */
+export function checkOptionsAreSet(options: StoreOptions<unknown>): void {
+  for (const option of Object.keys(risks) as (keyof typeof risks)[]) {
+    const value = options[option];
+    if (!(option in options) || (value !== undefined && value !== null)) continue;
+    throw new TypeError(
+      `startStore: the option ${option} is ${value}, so ${risks[option]}. Give it a value. If this is intended, leave ${option} out`,
+    );
+  }
+}
+
 /** Maps each flag that is not allowed in `flags` to the option that must be used instead. */
 const optionsByFlag: ReadonlyMap<string, string> = new Map([
   ['name', 'name'],
@@ -168,7 +199,9 @@ export const embeddingOf = ({
   flags,
   tls,
   rootPassword,
+  auth,
   listen,
+  peers,
 }: StoreOptions<unknown>): Embedding => ({
   writtenFlags: (flags ?? []).map(nameOfFlag),
   ctlFlags: [
@@ -176,6 +209,8 @@ export const embeddingOf = ({
     ...(rootPassword ? ['--user', 'root:PASSWORD'] : []),
   ],
   hasListen: Boolean(listen),
+  rootPassword: rootPassword ?? null,
+  guardsPeerPort: Boolean(peers && (rootPassword || auth)),
 });
 
 function checkFlag(flag: unknown): void {
@@ -204,7 +239,7 @@ function tlsFlags(tls: TlsFiles): string[] {
 
 /** Converts the `backups` option to command-line flags. @throws TypeError if the option is invalid */
 export function backupFlags({ backups }: StoreOptions<unknown>): string[] {
-  if (backups === undefined || backups === null) return [];
+  if (backups === undefined) return [];
   checkOptions('backups', backups, { directory: 'any', intervalMs: 'number', keep: 'number' });
   const { directory, intervalMs = null, keep = null } = backups;
   if (intervalMs !== null && !(intervalMs >= 100 && intervalMs <= Number.MAX_SAFE_INTEGER)) {
@@ -228,7 +263,7 @@ function pathOf(option: string, value: unknown): string {
 }
 
 export function directoryOf({ directory, peers }: StoreOptions<unknown>): string | null {
-  if (directory !== undefined && directory !== null) return pathOf('directory', directory);
+  if (directory !== undefined) return pathOf('directory', directory);
   if (!peers) return null;
   throw new TypeError(
     'a member with peers needs a directory, because it must remember its votes. For tests, use startCluster',
@@ -251,7 +286,7 @@ export function addressFlags({ name, peers, listen, tls }: StoreOptions<unknown>
   };
   const clientUrls = (listen ?? '127.0.0.1:0').split(',').map((it) => urlOf('listen', it));
   const baseFlags = [...(name ? [`--name=${name}`] : []), `--listen-client-urls=${clientUrls}`];
-  if (peers === undefined || peers === null) {
+  if (peers === undefined) {
     return [...baseFlags, `--listen-peer-urls=${urlOf('peers', '127.0.0.1:0')}`];
   }
   const members = parsePeers(peers).map(([member, it]) => [member, urlOf('peers', it)] as const);

@@ -2,20 +2,22 @@
 
 import { onAbort } from '../../common/on-abort.ts';
 import { isError } from '../../common/realm.ts';
+import { createDirectory } from '../../persistence/disk/node-disk.ts';
 import { signalOf } from '../client/arguments.ts';
 import type { StoreClient } from '../client/index.ts';
-import { clientFactory, enableAuth } from './client-factory.ts';
+import { checkRootPassword, clientFactory } from './client-factory.ts';
 import {
   createTemporaryDirectory,
   isStandaloneDirectory,
   removeTemporaryDirectory,
 } from './directories.ts';
-import { logOf, warnAboutUnsetOptions } from './log.ts';
+import { logOf } from './log.ts';
 import { codedError, MemberThread } from './member-thread.ts';
 import {
   addressFlags,
   backupFlags,
   checkOptions,
+  checkOptionsAreSet,
   directoryOf,
   embeddingOf,
   parsePeers,
@@ -75,6 +77,7 @@ export async function startStore<Value = string>(
 
 async function start<Value>(options: StoreOptions<Value>): Promise<Store<Value>> {
   checkOptions('startStore', options, storeOptionKinds);
+  checkOptionsAreSet(options);
   const clientOf = clientFactory('startStore', options);
   const { name, peers } = options;
   const signal = signalOf({ usage: 'startStore', names: [] }, { signal: options.signal });
@@ -95,7 +98,8 @@ async function start<Value>(options: StoreOptions<Value>): Promise<Store<Value>>
     throw codedError('DIRECTORY_MISMATCH', message);
   }
   const onLog = logOf(options, name || 'default', isTemporary);
-  warnAboutUnsetOptions(options, onLog);
+  // The member takes a path with quotes or spaces at its ends literally only if it exists.
+  if (!isTemporary) await createDirectory(persistentDirectory);
   signal?.throwIfAborted();
   const directory = persistentDirectory ?? createTemporaryDirectory();
   const thread = new MemberThread({
@@ -119,7 +123,7 @@ async function start<Value>(options: StoreOptions<Value>): Promise<Store<Value>>
   try {
     const access = await thread.listening;
     client = clientOf([access]);
-    const ready = thread.ready.then(() => enableAuth(thread, options));
+    const ready = thread.ready.then(() => checkRootPassword(thread, options));
     // Avoid an unhandled rejection if the program never awaits `ready`.
     ready.catch(() => {});
     if (!peers) await ready;

@@ -9,6 +9,7 @@ import type { Method } from '../rpc/grpc/server.ts';
 import { authService } from './auth/auth-service.ts';
 import { withAuthentication } from './auth/authentication.ts';
 import { PasswordQueue } from './auth/password-queue.ts';
+import { enableAuthentication } from './auth/root-password.ts';
 import type { SignedTokens } from './auth/signed-tokens.ts';
 import { Tokens } from './auth/tokens.ts';
 import { availableOnDisk } from './backup/free-space.ts';
@@ -114,6 +115,8 @@ export interface Services {
   readonly preferredLeader: PreferredLeader;
   readonly auditLog: AuditLog | null;
   readonly backups: BackupSchedule | null;
+  /** Resolves when the member is ready, and authentication is enabled if `rootPassword` asks for that. */
+  readonly whenReady: () => Promise<void>;
   readonly onMachineEvent: EmitEvent;
   /** Handles a non-Raft message from another member. */
   readonly receive: (from: string, bytes: Uint8Array) => void;
@@ -125,13 +128,22 @@ export function createServices(baseOptions: ServicesOptions): Services {
   const clock = new TimerScope(baseOptions.clock);
   const options = { ...baseOptions, clock };
   const parts = createParts(options, baseOptions.clock);
+  const authEnabled = applyRootPassword(options);
   return {
     ...parts,
+    whenReady: () => authEnabled.then(() => parts.health.whenReady()),
     methods: createMethods(options, parts),
     onMachineEvent: (event) => onMachineEvent(options, parts, event),
     receive: (from, bytes) => receive(parts, from, bytes),
     stop: () => clock.end(),
   };
+}
+
+async function applyRootPassword({ member, flags, host, clock }: ServicesOptions): Promise<void> {
+  const { rootPassword, bcryptCost } = flags;
+  if (rootPassword === undefined) return;
+  const hash = (): Promise<string> => host.hashPassword(rootPassword, bcryptCost);
+  await enableAuthentication({ member, clock, hash });
 }
 
 type Parts = ReturnType<typeof createParts>;

@@ -17,6 +17,7 @@ import { type Failure, failureOf } from '../server/log/advice.ts';
 import { surviveSystemErrors } from '../server/log/failed-tasks.ts';
 import { createLog, type Log } from '../server/log/logger.ts';
 import { type RunningMember, serve } from '../server/serve.ts';
+import { embeddedFlags } from './embedded-flags.ts';
 import { Partitions } from './partitions.ts';
 import { renderForProgrammer } from './wording.ts';
 
@@ -45,7 +46,8 @@ function fail({ code, text }: Failure): never {
 
 function flagsOf(args: readonly string[]): MemberFlags {
   try {
-    return { isForOwnClient: data.embedding?.hasListen === false, ...parseMemberFlags(args, {}) };
+    const parsed = parseMemberFlags(args, {});
+    return data.embedding === null ? parsed : embeddedFlags(parsed, data.embedding);
   } catch (error) {
     return end({ kind: 'wrongFlag', message: render(textOf(error)) });
   }

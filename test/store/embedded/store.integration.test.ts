@@ -116,6 +116,7 @@ test('three embedded members with TLS and authentication start one by one, and f
       directory: join(directory, name),
       peers,
       tls,
+      flags: ['--peer-cert-allowed-cn=raftwright tests'],
       rootPassword,
     });
   await using a = await start('a');
@@ -263,19 +264,16 @@ test('startStore rejects the peers option if the directory was created for a sta
   });
 });
 
-test('startStore warns if a safety-relevant option is present but has no value', async (t) => {
-  const { mock } = t.mock.method(process, 'emitWarning', () => {});
-  const risky = ['peers', 'directory', 'rootPassword', 'tls', 'backups'];
-  const unset = Object.fromEntries([...risky, 'listen', 'auth'].map((name) => [name, undefined]));
-  const logged: string[] = [];
-  await (await startStore({ ...unset, log: ({ msg }) => logged.push(msg) })).stop();
-  await (await startStore({ name: 'a', directory: tempDirectory(t), log() {} })).stop();
-  const optionNamesIn = (texts: readonly unknown[]): string[] =>
-    texts.flatMap(
-      (text) => /^the option (\w+) of startStore is undefined/.exec(`${text}`)?.[1] ?? [],
-    );
-  assert.deepEqual(optionNamesIn(mock.calls.map(({ arguments: [text] }) => text)), risky);
-  assert.deepEqual(optionNamesIn(logged), risky);
+test('startStore refuses an option that protects data if it is present but has no value', async () => {
+  for (const option of ['peers', 'directory', 'rootPassword', 'tls', 'backups']) {
+    for (const value of [undefined, null]) {
+      await assert.rejects(startStore({ [option]: value }), {
+        code: 'INVALID_OPTION',
+        message: new RegExp(`the option ${option} is ${value}, .*leave ${option} out`),
+      });
+    }
+  }
+  await (await startStore({ listen: undefined, auth: undefined, flags: undefined })).stop();
 });
 
 test('startStore explains the fix if a bundler has inlined the package', async (t) => {

@@ -15,7 +15,7 @@ import { apiError } from '../../api/errors.ts';
 import { type Permission, permissionTypes, root } from '../../mvcc/access.ts';
 import type { Method, UnaryCall } from '../../rpc/grpc/server.ts';
 import { codes, GrpcError } from '../../rpc/grpc/status.ts';
-import { accessChanges, toMessage } from '../machine/access-changes.ts';
+import { accessChanges, accessCommandOf, toMessage } from '../machine/access-changes.ts';
 import { commandKinds } from '../machine/commands.ts';
 import { attempt, grpcErrorOf, type Methods, unary } from '../net/unary.ts';
 import { isBcrypt } from '../passwords/bcrypt.ts';
@@ -28,10 +28,8 @@ const service = '/etcdserverpb.Auth/';
 export function authService(options: LoginOptions): Methods {
   const { member, host, passwords } = options;
   const { machine } = member;
-  const proposeChange = (name: string, request: Uint8Array, call: UnaryCall): void => {
-    const command = Buffer.concat([Uint8Array.of(accessChanges[name]?.kind ?? 0), request]);
-    member.proposeAndReply(commandKinds.access, command, call);
-  };
+  const proposeChange = (name: string, request: Uint8Array, call: UnaryCall): void =>
+    member.proposeAndReply(commandKinds.access, accessCommandOf(name, request), call);
   const validatedChangeMethod = (name: string): Method =>
     unary((bytes, call) => {
       // Validate the request before proposing it, because a malformed log entry would crash every member.

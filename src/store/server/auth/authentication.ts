@@ -87,7 +87,7 @@ function authenticated(path: string, method: Method, options: AuthenticationOpti
    */
   const isAuthDisabled = (call: UnaryCall): boolean => {
     if (!machine.access.isEnabled && call.certificateName !== undefined) identify(call, options);
-    return !machine.access.isEnabled;
+    return !machine.access.isEnabled && !member.isAuthPending;
   };
   /**
    * Identifies the call's user. Returns false if the member must catch up on the log before it can decide, for example

@@ -94,7 +94,7 @@ async function logInWithQuorum(
 ): Promise<void> {
   if (call.isOver) return;
   const { access } = member.machine;
-  if (!access.isEnabled) throw apiError('authNotEnabled');
+  if (!member.requiresUser()) throw apiError('authNotEnabled');
   // Capture the auth revision now, because users may be modified while the password is being checked.
   const { revision } = access;
   const header = member.header(member.machine.keys.revision);

@@ -40,6 +40,8 @@ export interface MemberFlags
   readonly socketMode?: number;
   /** True if only the embedding program connects to the client address. That program does not verify the host name. */
   readonly isForOwnClient?: boolean;
+  /** If set, the member enables authentication with this password for `root` before it serves any client. */
+  readonly rootPassword?: string;
   /** Whether a client certificate identifies the user. */
   readonly hasCertificateUsers: boolean;
   /** The number of members that `--local` starts; 0 to run a single member. */

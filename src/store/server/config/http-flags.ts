@@ -10,6 +10,11 @@ export interface HttpFlags {
   readonly origins: ReadonlySet<string> | null;
   /** The allowed Host headers of plaintext requests, normalized by `hostNameOf`. Null allows all. */
   readonly hosts: ReadonlySet<string> | null;
+  /**
+   * Whether a plaintext page counts as the store's own only at an IP address, at localhost, or at a name in `hosts`. Any
+   * other name may belong to a site that has pointed it at the store (DNS rebinding).
+   */
+  readonly distrustsHostNames: boolean;
   /** Whether to serve the JSON gateway, and the web page that depends on it. */
   readonly hasGateway: boolean;
 }
@@ -19,6 +24,7 @@ export function httpFlagsOf(rawFlags: RawFlags): HttpFlags {
   return {
     origins: allowlistOf(rawFlags.list('cors'), originOf),
     hosts: allowlistOf(rawFlags.list('host-whitelist'), hostNameOf),
+    distrustsHostNames: false,
     hasGateway: rawFlags.isOn('enable-grpc-gateway'),
   };
 }

@@ -1,5 +1,6 @@
 /** Which web pages may use the store: `--cors` and `--host-whitelist`. */
 
+import { isIP } from 'node:net';
 import { phrase, setting } from '../../../common/phrase.ts';
 import { type HttpFlags, hostNameOf } from '../config/http-flags.ts';
 import type { Problems } from '../log/problems.ts';
@@ -30,13 +31,15 @@ export function corsHeaders({ origins }: HttpFlags, exchange: HttpExchange): Res
  * response: browsers send simple POSTs and open WebSockets without a preflight.
  */
 export function checkOrigin(
-  { origins }: HttpFlags,
+  flags: HttpFlags,
   exchange: HttpExchange,
   problems: Pick<Problems, 'note'>,
 ): HttpResponse | null {
+  const { origins } = flags;
   if (origins === null) return null;
   const origin = exchange.header('origin');
-  if (origin === undefined || origins.has(origin) || isSameOrigin(origin, exchange)) return null;
+  if (origin === undefined || origins.has(origin)) return null;
+  if (isSameOrigin(origin, exchange) && !mayBeRebound(flags, exchange)) return null;
   problems.note('origin', {
     what: 'a request from a web page was refused',
     cause: phrase`its origin is not in ${setting('cors')}`,
@@ -54,6 +57,13 @@ function isSameOrigin(origin: string, exchange: HttpExchange): boolean {
   const site = exchange.header('sec-fetch-site');
   if (site !== undefined) return site === 'same-origin';
   return URL.canParse(origin) && new URL(origin).host === exchange.header('host')?.toLowerCase();
+}
+
+/** Whether the request names a host that another site may control: see `HttpFlags.distrustsHostNames`. */
+function mayBeRebound({ distrustsHostNames, hosts }: HttpFlags, exchange: HttpExchange): boolean {
+  if (!distrustsHostNames || exchange.isEncrypted) return false;
+  const host = hostNameOf(exchange.header('host') ?? '');
+  return isIP(host) === 0 && host !== 'localhost' && hosts?.has(host) !== true;
 }
 
 /**

@@ -81,3 +81,7 @@ export function accessChangeOf(command: Uint8Array): Change {
   if (found === undefined) throw new Error(`unknown auth change kind ${command[0]}`);
   return found;
 }
+
+/** The payload of the `access` command for a change. `method` is a key of `accessChanges`. */
+export const accessCommandOf = (method: string, request: Uint8Array): Uint8Array =>
+  Buffer.concat([Uint8Array.of(accessChanges[method]?.kind ?? 0), request]);

@@ -9,7 +9,7 @@ import { responseHeader } from '../../api/kv.ts';
 import type { Identity } from '../../mvcc/access.ts';
 import { Authorizer } from '../../mvcc/authorizer.ts';
 import type { UnaryCall } from '../../rpc/grpc/server.ts';
-import type { GrpcError } from '../../rpc/grpc/status.ts';
+import { codes, GrpcError } from '../../rpc/grpc/status.ts';
 import { callBytes, type MemoryAccount, unlimitedAccount } from '../../rpc/memory-shares.ts';
 import type { Thresholds } from '../../tuning/thresholds.ts';
 import { WriteBatches, type WriteTimeouts } from '../batching/write-batches.ts';
@@ -129,6 +129,8 @@ export class Member {
    * While true, this member does not finish a pending restore, and waits for another to do so: see after-restore.ts.
    */
   defersRestore = false;
+  /** Whether this member is still to enable authentication: see auth/root-password.ts. */
+  isAuthPending = false;
   readonly #onCommand: OnCommand | undefined;
   /** The highest index of a command that this member has acknowledged. */
   #acknowledgedIndex = 0;
@@ -322,6 +324,17 @@ export class Member {
   }
 
   /**
+   * Whether authentication is enabled.
+   *
+   * @throws GrpcError while it is about to be enabled, so that no call is served without a user
+   */
+  requiresUser(): boolean {
+    const { isEnabled } = this.machine.access;
+    if (isEnabled || !this.isAuthPending) return isEnabled;
+    throw new GrpcError(codes.unavailable, 'authentication is being enabled');
+  }
+
+  /**
    * A client's permissions, or null if authentication is disabled. Writes are checked separately, when they are
    * applied.
    *
@@ -329,7 +342,7 @@ export class Member {
    */
   rightsOf(call: Pick<RequestContext, 'identity' | 'metadata'>): Authorizer | null {
     const { access, leases } = this.machine;
-    if (!access.isEnabled) return null;
+    if (!this.requiresUser()) return null;
     if (call.identity !== undefined) return new Authorizer(access, leases, call.identity);
     const hasToken = call.metadata?.('token') ?? call.metadata?.('authorization');
     throw apiError(hasToken === undefined ? 'userEmpty' : 'invalidToken');

@@ -371,6 +371,6 @@ export async function openFrontend(
     hasFailed: () => lifetime.hasFailed,
   });
   const published = { ...flags, advertiseClientUrls };
-  const whenReady = () => serving.services.health.whenReady();
+  const { whenReady } = serving.services;
   publish({ member, flags: published, clock: lifetime.tasks, log, isStopped, whenReady, onReady });
 }

@@ -320,6 +320,7 @@ test('the HTTP flags allow all origins and hosts by default, and can disable the
     assert.deepEqual(parseMemberFlags(flags, {}).http, {
       origins: null,
       hosts: null,
+      distrustsHostNames: false,
       hasGateway: true,
     });
   }

@@ -10,6 +10,7 @@ import fs, {
   rmSync,
   writeFileSync,
 } from 'node:fs';
+import { syncBuiltinESMExports } from 'node:module';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { type TestContext, test } from 'node:test';
@@ -285,5 +286,18 @@ test('a relative nodeDisk path is unaffected by a later chdir', async (t) => {
   await disk.syncNames();
   assert.ok((await disk.list()).includes('a file'));
   assert.equal(readFileSync(join(parent, 'data', 'a file'), 'latin1'), 'text');
+  await disk.release();
+});
+
+test('checking an unchanged lock reads nothing, so it cannot wait for a hung disk', async (t) => {
+  const disk = nodeDisk(directory(t));
+  await disk.acquire();
+  disk.checkLock?.();
+  const read = t.mock.method(fs, 'readSync');
+  syncBuiltinESMExports();
+  disk.checkLock?.();
+  assert.equal(read.mock.callCount(), 0);
+  read.mock.restore();
+  syncBuiltinESMExports();
   await disk.release();
 });

@@ -22,6 +22,7 @@ import type { FileDamage } from '../integrity/file-damage.ts';
 import { hasBytesAt } from '../integrity/has-bytes-at.ts';
 import { StoreRefusal } from '../refusal.ts';
 import { isDiskFull } from './disk.ts';
+import { fileVersion } from './file-version.ts';
 import { isListening, LivenessSocket, removeSocket } from './liveness-socket.ts';
 import { privateFileMode } from './private-files.ts';
 
@@ -52,7 +53,7 @@ const acquiredLocks = new Map<string, DirectoryLock>();
 export function checkLockOn(directory: string): void {
   const path = resolve(directory);
   const lock = acquiredLocks.get(path);
-  if (lock !== undefined) lock.check();
+  if (lock !== undefined) lock.checkIfChanged();
   else if (dirname(path) !== path) checkLockOn(dirname(path));
 }
 
@@ -66,6 +67,8 @@ export class DirectoryLock {
   /** The byte offset of this process's line in the lock file. */
   #position: number;
   #repaired: FileDamage | null = null;
+  /** The version of the lock file that `checkIfChanged` has last verified. */
+  #checkedVersion: string | null = null;
   /**
    * Whether another process has taken the lock. The flag stays true after that process exits, because the process may
    * have changed the files.
@@ -136,6 +139,14 @@ export class DirectoryLock {
     const directory = dirname(this.#path);
     const what = `this process no longer holds its lock, ${this.#path}`;
     throw new StoreRefusal('replaced', directory, what, directory);
+  }
+
+  /** Like `check`, but reads the lock file only if it has changed, because a read could wait for a hung disk. */
+  checkIfChanged(): void {
+    const version = fileVersion(this.#path);
+    if (version !== null && version === this.#checkedVersion) return;
+    this.check();
+    this.#checkedVersion = version;
   }
 
   /** The corruption that `check` has repaired since the last call, or null. */

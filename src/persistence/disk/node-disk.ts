@@ -37,7 +37,8 @@ export interface DiskObserver {
 export interface NodeDiskOptions {
   /**
    * Never block the event loop on disk I/O. By default, fsyncs and reads run synchronously as long as they are fast.
-   * That saves time, but a sudden disk stall then blocks the whole process. Default: false.
+   * That saves time, but a sudden disk stall then blocks the whole process. Checks of the lock file are always
+   * synchronous. Default: false.
    */
   readonly neverWaits?: boolean;
 }
@@ -70,7 +71,7 @@ export function nodeDisk(
     if (lock !== null) await makePrivate(at(name));
     return at(name);
   };
-  const checkLock = (): void => (lock === null ? checkLockOn(directory) : lock.check());
+  const checkLock = (): void => (lock === null ? checkLockOn(directory) : lock.checkIfChanged());
   /** The path of a file to change. Throws if this process has lost the directory to another one. */
   const ownPathOf = (name: string): string => {
     checkLock();
@@ -92,7 +93,7 @@ export function nodeDisk(
       }
     },
     checkLock() {
-      lock?.check();
+      lock?.checkIfChanged();
       return lock?.takeRepaired() ?? null;
     },
     async release() {

@@ -5,43 +5,36 @@
 
 import { constants } from 'node:fs';
 import { type FileHandle, open } from 'node:fs/promises';
-import { join, resolve } from 'node:path';
-import { checkLockOn } from './directory-lock.ts';
+import { join } from 'node:path';
 import type { Disk, DiskFile } from './disk.ts';
 import { nodeDisk, writeAllSync } from './node-disk.ts';
 import { privateFileMode } from './private-files.ts';
 
 /**
- * Creates a disk that never fsyncs. Use it only for data that need not survive a host crash, such as test data.
+ * Creates a disk that never fsyncs. Use it only for data that need not survive a host crash, such as test data,
+ * and that no other host can reach: it does not check its lock again after acquiring it.
  */
 export function unsyncedDisk(path: string): Disk {
   const flags = constants.O_RDWR | constants.O_CREAT;
-  const directory = resolve(path);
   return {
     ...nodeDisk(path),
     neverSyncs: true,
-    async open(name) {
-      checkLockOn(directory);
-      return new UnsyncedFile(await open(join(directory, name), flags, privateFileMode), directory);
-    },
+    checkLock: () => null,
+    open: async (name) => new UnsyncedFile(await open(join(path, name), flags, privateFileMode)),
     syncNames: async () => {},
   };
 }
 
 class UnsyncedFile implements DiskFile {
   readonly #file: FileHandle;
-  readonly #directory: string;
 
-  constructor(file: FileHandle, directory: string) {
+  constructor(file: FileHandle) {
     this.#file = file;
-    this.#directory = directory;
   }
 
   persist(data: Uint8Array, position: number, done: (failure: Error | null) => void): void {
     try {
-      this.#write(data, position);
-      // A process that took the directory during the write may not have read it.
-      checkLockOn(this.#directory);
+      writeAllSync(this.#file.fd, data, position);
     } catch (error) {
       return done(error as Error);
     }
@@ -49,11 +42,6 @@ class UnsyncedFile implements DiskFile {
   }
 
   async write(data: Uint8Array, position: number): Promise<void> {
-    this.#write(data, position);
-  }
-
-  #write(data: Uint8Array, position: number): void {
-    checkLockOn(this.#directory);
     writeAllSync(this.#file.fd, data, position);
   }
 

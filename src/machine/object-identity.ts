@@ -1,7 +1,7 @@
 /**
  * Preserves what JSON omits about the objects and arrays of a snapshot: that one of them occurs in several places, or
  * has no prototype. Otherwise a restore would split an object that is in two indexes, and later commands would update
- * only one of the copies.
+ * only one of the copies. A frozen object counts as a constant: each occurrence becomes a copy that the machine may modify.
  *
  * The JSON text has every occurrence in full, and is followed by a *suffix* of whitespace, so that any JSON parser still
  * reads it. Objects and arrays are numbered from 1, in the order in which they open. The suffix is a list of pairs:
@@ -53,7 +53,7 @@ export function* identitySuffix(containers: readonly Container[]): Iterable<stri
         latest = new Map();
         firstNumbers.push(latest);
       }
-      latest.set(container, number);
+      if (!Object.isFrozen(container)) latest.set(container, number);
       if (Object.getPrototypeOf(container) === null) original = noPrototype;
     }
     if (original !== undefined) {

@@ -175,5 +175,5 @@ test('the hash of a state and the digest of its results are the same in every re
   await node.stop();
   const written = JSON.stringify(write.mock.calls.map((call) => call.arguments));
   assert.match(written, /"hash\\*":\\*"c8cc41ee4baf416e/);
-  assert.match(written, /"digest\\*":\[\[0,1,-1247039517\]\]/);
+  assert.match(written, /"digest\\*":\[\[2,2,-1247039517\],\[0,1,-1247039517\]\]/);
 });

@@ -49,9 +49,12 @@ for (const [origin, snapshotEntries] of Object.entries({ 'initial state': 1000, 
 }
 
 /** Lets c miss these commands, so that it receives a snapshot. */
-async function withLaggingNode(commands: readonly string[]): Promise<DurableCluster> {
+async function withLaggingNode(
+  commands: readonly string[],
+  Machine = Upserting,
+): Promise<DurableCluster> {
   const settings = { snapshotEntries: 5, trailingEntries: 0 };
-  const cluster = new DurableCluster({ machine: () => new Upserting(), settings });
+  const cluster = new DurableCluster({ machine: () => new Machine(), settings });
   await cluster.start('abc');
   await cluster.command('a', 'anna');
   await cluster.query('c');
@@ -66,19 +69,35 @@ test('a node stops if a deleted key survives the restore of a received snapshot'
   await assert.rejects(cluster.query('c'), leftovers);
 });
 
+test('a node stops if a deleted key survives a restore, although its snapshot has only UUIDs', async () => {
+  const uuidOf = (name: string): string => `00000000-0000-4000-8000-${name.padStart(12, '0')}`;
+  class Tokens extends Upserting {
+    override snapshot(): Rows {
+      return Object.keys(this.rows).map(uuidOf) as never;
+    }
+    override restore(uuids: Rows): void {
+      for (const uuid of Object.values(uuids)) this.rows[`${uuid}`.replace(/^.*-0+/, '')] = 1;
+    }
+  }
+  const cluster = await withLaggingNode(['-anna', ...Array(20).fill('ben')], Tokens);
+  await assert.rejects(cluster.query('c'), leftovers);
+});
+
 test('a restore that only upserts is accepted as long as it gives the right state', async () => {
   const cluster = await withLaggingNode(Array(20).fill('ben'));
   assert.deepEqual(await cluster.query('c'), { anna: 1, ben: 20 });
 });
 
-let clock = 1000;
+/** Each reading has fewer digits than the one before. */
+let clock = 1e15;
 
 const migrations: { readonly [name: string]: (file: Rows) => Upserting } = {
   'keeps the default of its constructor': () => new Upserting({ added: 0 }),
   'takes a default from the clock': () =>
     Object.assign(new Upserting(), {
       restore(this: Upserting, rows: Rows): void {
-        Object.assign(this.rows, { added: Object.keys(rows).length > 0 ? clock++ : 0 }, rows);
+        Object.assign(this.rows, { added: Object.keys(rows).length > 0 ? clock : 0 }, rows);
+        clock /= 10;
         if (this.rows['added'] === 0) delete this.rows['added'];
       },
     }),

@@ -47,7 +47,7 @@ const different: { readonly [name: string]: readonly [unknown[], unknown[]] } = 
   ],
   'an additional row': [[[{ id: 1 }]], [[{ id: 1 }, { id: 2 }]]],
   'other bytes': [[Uint8Array.of(1)], [Uint8Array.of(2)]],
-  'a changed value among many properties': [[manyNames], [{ ...manyNames, user3: 0 }]],
+  'a changed value among many properties': [[manyNames], [{ ...manyNames, user99: 0 }]],
 };
 
 for (const [name, [a, b]] of Object.entries(different)) {

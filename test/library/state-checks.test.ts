@@ -335,3 +335,22 @@ test('a directory of 0.8.0 opens with its shared objects, and its result digests
   assert.deepEqual(await open(1), { balance: 990 });
   await assert.rejects(open(5), /state is wrong/);
 });
+
+test('with machineVersion, a restore that changes derived values stops no node, even after a comparison that agreed', async () => {
+  class Indexed extends Bookings {
+    override snapshot(): unknown {
+      return { seats: super.snapshot(), position: [...this.seats.keys()].indexOf('s0') };
+    }
+    override restore({ seats }: { seats: object }): void {
+      super.restore(seats);
+    }
+  }
+  const cluster = new DurableCluster({ machine: () => new Indexed(), machineVersion: 1 });
+  await cluster.start('ab');
+  await cluster.start('c', { settings: { snapshotEntries: 1 } });
+  await book(cluster, 3);
+  await cluster.clock.advance(7000);
+  await cluster.start('c');
+  await cluster.clock.advance(12_000);
+  assert.equal(await cluster.query('c'), 3);
+});

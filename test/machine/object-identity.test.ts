@@ -43,6 +43,12 @@ for (const [name, format] of Object.entries({ jsonFormat: json, linesFormat: lin
     assert.equal(Object.getOwnPropertyDescriptor(restored, '__proto__')?.value, first);
   });
 
+  test(`${name} restores each occurrence of a frozen constant as a copy`, () => {
+    const noRoles = Object.freeze([]);
+    const [first, second] = roundTrip(format, [noRoles, noRoles]);
+    assert.notEqual(first, second);
+  });
+
   test(`${name} restores an object without a prototype`, () => {
     const counts: { [word: string]: number } = Object.create(null);
     const [restored, again] = roundTrip(format, [counts, counts]);

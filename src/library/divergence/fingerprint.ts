@@ -23,17 +23,24 @@ export const maxVisits = 5_000_000;
  */
 const encodedBytes = /[\w+/-]{24}/;
 
-/**
- * Returns the fingerprint of a snapshot. Returns null if the snapshot is circular, or is a string or byte array that
- * does not contain JSON.
- */
-export function fingerprintOfSnapshot(snapshot: unknown): Fingerprint | null {
-  if (typeof snapshot !== 'string' && !isUint8Array(snapshot)) return fingerprintOf(snapshot);
+export interface Summary {
+  readonly fingerprint: Fingerprint;
+  /** The number of values at any depth, including those that the fingerprint ignores. */
+  readonly size: number;
+}
+
+/** Returns null if the snapshot is circular, or is a string or byte array that does not contain JSON. */
+export function summaryOfSnapshot(snapshot: unknown): Summary | null {
+  if (typeof snapshot !== 'string' && !isUint8Array(snapshot)) return summaryOf(snapshot);
   try {
-    return fingerprintOf(JSON.parse(Buffer.from(snapshot).toString()));
+    return summaryOf(JSON.parse(Buffer.from(snapshot).toString()));
   } catch {
     return null;
   }
+}
+
+export function fingerprintOfSnapshot(snapshot: unknown): Fingerprint | null {
+  return summaryOfSnapshot(snapshot)?.fingerprint ?? null;
 }
 
 /**
@@ -41,6 +48,10 @@ export function fingerprintOfSnapshot(snapshot: unknown): Fingerprint | null {
  * circular value.
  */
 export function fingerprintOf(root: unknown): Fingerprint | null {
+  return summaryOf(root)?.fingerprint ?? null;
+}
+
+function summaryOf(root: unknown): Summary | null {
   const names = new Set<number>();
   let values = 0;
   let visits = 0;
@@ -61,7 +72,8 @@ export function fingerprintOf(root: unknown): Fingerprint | null {
     return true;
   };
   if (!visit(root, 0, 0)) return null;
-  return [[...names].reduce((sum, name) => (sum + mix(name)) | 0, 0), values];
+  const hashOfNames = [...names].reduce((sum, name) => (sum + mix(name)) | 0, 0);
+  return { fingerprint: [hashOfNames, values], size: visits };
 }
 
 /** Whether a value is a plain object, including one from another realm, such as a `vm` context. */

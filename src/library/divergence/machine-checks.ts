@@ -52,6 +52,6 @@ export class MachineChecks {
 
   /** @throws Error if the last restore has left data behind */
   verifyRestore(): void {
-    if (this.#options.restoreCheck?.verify()) this.states.hasher.isRestored = true;
+    if (this.#options.restoreCheck?.verify()) this.states.markRestored();
   }
 }

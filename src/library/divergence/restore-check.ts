@@ -6,11 +6,12 @@
  * values, the check repeats it on a new machine, where it must have the same outcome.
  */
 
+import { isDeepStrictEqual } from 'node:util';
 import { EncodedSnapshots } from '../../machine/encoded-snapshots.ts';
 import type { StateMachine } from '../../machine/machine.ts';
 import { plainError } from '../errors.ts';
 import type { Format } from '../formats.ts';
-import { fingerprintOfSnapshot } from './fingerprint.ts';
+import { type Summary, summaryOfSnapshot } from './fingerprint.ts';
 import { comparedParts, maxComparedBytes } from './state-hasher.ts';
 
 type Machine = StateMachine<never, never, unknown, unknown>;
@@ -65,7 +66,10 @@ export class RestoreCheck {
     if (initial !== null && expected !== null && this.#differ(suspect.outcome, expected)) {
       // Different values alone could be timestamps.
       const isInherited = !this.#differ(initial, current);
-      if (isInherited || suspect.outcome.length > expected.length) throw plainError(message);
+      const [size = 0, expectedSize = 0] = [suspect.outcome, expected].map(
+        (bytes) => this.#summaryOf(bytes)?.size,
+      );
+      if (isInherited || size > expectedSize) throw plainError(message);
     }
     if (this.#stateOf(machine)?.equals(current)) return false;
     machine.restore(format.decode(current));
@@ -85,9 +89,11 @@ export class RestoreCheck {
   /** Whether two snapshots are known to have different values. */
   #differ(a: Buffer, b: Buffer): boolean {
     if (a.equals(b)) return false;
-    const [first, second] = [a, b].map((bytes) =>
-      fingerprintOfSnapshot(this.#options.format.decode(Buffer.from(bytes))),
-    );
-    return Boolean(first && second) && String(first) !== String(second);
+    const [first, second] = [this.#summaryOf(a), this.#summaryOf(b)];
+    return first !== null && second !== null && !isDeepStrictEqual(first, second);
+  }
+
+  #summaryOf(snapshot: Buffer): Summary | null {
+    return summaryOfSnapshot(this.#options.format.decode(Buffer.from(snapshot)));
   }
 }

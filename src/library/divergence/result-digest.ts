@@ -12,10 +12,12 @@ import { isDate, isMap, isSet } from '../../common/realm.ts';
 import { maxJsonDepth } from '../../machine/json.ts';
 import { hashOfCharacters, hashOfSequence, maxVisits, mix } from './fingerprint.ts';
 
-/** The first field, with the name 0, stands for the results themselves. */
 export type ResultDigest = readonly (readonly [name: number, count: number, hash: number])[];
 
-/** Further names are ignored. Only results that use data as property names have that many. */
+/** The names of two special fields: the results themselves, and all properties together. Other names are odd. */
+const [resultsName, totalName] = [0, 2];
+
+/** Further names count only in the total. Only results that use data as property names have that many. */
 export const maxDigestFields = 64;
 
 interface Field {
@@ -27,6 +29,7 @@ interface Field {
 export class ResultHasher {
   /** Null if a result is unknown, or cannot be hashed. */
   #fields: Map<number, Field> | null;
+  #total: Field | undefined;
   #salt = 0;
   #visits = 0;
 
@@ -43,7 +46,8 @@ export class ResultHasher {
   add(result: unknown, index: number): void {
     this.#salt = mix(index);
     this.#visits = 0;
-    if (!this.#visit(result, this.#countField(0), 0)) this.#fields = null;
+    this.#total = this.#countField(totalName);
+    if (!this.#visitProperty(result, resultsName, 0)) this.#fields = null;
   }
 
   #countField(name: number): Field | undefined {
@@ -56,18 +60,25 @@ export class ResultHasher {
     return field;
   }
 
+  #visitProperty(value: unknown, name: number, depth: number): boolean {
+    if (this.#total !== undefined) this.#total.count++;
+    return this.#visit(value, name, this.#countField(name), depth);
+  }
+
   /** Returns false if the value is circular. */
-  #visit(value: unknown, field: Field | undefined, depth: number): boolean {
+  #visit(value: unknown, name: number, field: Field | undefined, depth: number): boolean {
     if (depth > maxJsonDepth || ++this.#visits > maxVisits) return false;
     if (value === null || value === undefined) return true;
-    if (field !== undefined) field.hash = (field.hash + mix(this.#salt ^ hashOf(value))) | 0;
+    const hash = mix(this.#salt ^ name ^ hashOf(value));
+    if (field !== undefined) field.hash = (field.hash + hash) | 0;
+    if (this.#total !== undefined) this.#total.hash = (this.#total.hash + hash) | 0;
     if (typeof value !== 'object' || ArrayBuffer.isView(value)) return true;
     if (Array.isArray(value) || isMap(value) || isSet(value)) {
-      for (const item of value) if (!this.#visit(item, field, depth + 1)) return false;
+      for (const item of value) if (!this.#visit(item, name, field, depth + 1)) return false;
       return true;
     }
     return Object.keys(value).every((key) =>
-      this.#visit(Reflect.get(value, key), this.#countField(hashOfSequence(key) | 1), depth + 1),
+      this.#visitProperty(Reflect.get(value, key), hashOfSequence(key) | 1, depth + 1),
     );
   }
 }

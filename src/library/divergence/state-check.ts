@@ -31,6 +31,8 @@ export class StateCheck {
   localHash: StateHash | null = null;
   /** Whether this node has reached a state that the log records. */
   hasMatchedLog = false;
+  /** Whether `localHash` was computed after the last restore. */
+  #isHashCurrent = false;
   #needsComparison = false;
   /** Whether the current state comparison follows one in which the nodes' hashes differed. */
   #isFollowUp = false;
@@ -88,8 +90,14 @@ export class StateCheck {
     this.localHash = hash?.version === this.#options.version ? hash : null;
     this.#needsComparison = true;
     this.#storedResults.onRestored();
-    this.hasher.isRestored = true;
     this.hasher.recordSize(bytes);
+    this.markRestored();
+  }
+
+  /** Records that the state has been through a snapshot, which may have changed its representation. */
+  markRestored(): void {
+    this.hasher.isRestored = true;
+    this.#isHashCurrent = false;
   }
 
   /** Handles the start of a state comparison at this log index, by hashing the local state if time allows. */
@@ -104,6 +112,7 @@ export class StateCheck {
     const hash = isDue || isLastStored ? this.hasher.hash(this.#isFollowUp) : null;
     const results = isLastStored ? this.#storedResults.fingerprint(formats.result) : null;
     this.localHash = hash && { ...hash, results };
+    this.#isHashCurrent = hash !== null;
   }
 
   /**
@@ -130,7 +139,7 @@ export class StateCheck {
       if (isWrong) verdict.setWrong(divergence.message, hasChanged ? 'replay' : 'outvoted');
       if (!this.isReplayed(index) || divergence.nodes.includes(id)) verdict.report(divergence);
     } else if (states.size === voters.length) {
-      if (local !== null && !hasDifferentHashes(comparison)) this.hasher.isRestored = false;
+      if (this.#isHashCurrent && !hasDifferentHashes(comparison)) this.hasher.isRestored = false;
       verdict.reportAgreement();
     }
     // Stop only once this node's report is in the log, so that its peers learn of the divergence.

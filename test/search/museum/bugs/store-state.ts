@@ -298,7 +298,7 @@ export const storeState: readonly SeededBug[] = [
     title: 'a lease is renewed although its expiry is already proposed',
     note: 'Its client relies on a lease that expires a moment later.',
     file: 'store/server/leases/lease-clock.ts',
-    find: 'if (timing === undefined || timing.deadlineMs === expiring) return 0;',
+    find: 'if (timing === undefined || this.#expiringIds.has(id)) return 0;',
     replace: 'if (timing === undefined) return 0;',
     caughtBy: {
       'stories of the store':

@@ -21,7 +21,7 @@ import { readIdentity } from '../../persistence/identity.ts';
 import type { ScrubStep } from '../../persistence/integrity/file-damage.ts';
 import type { StoredLog } from '../../persistence/log-store.ts';
 import { markLogForDiscard } from '../../persistence/open-store.ts';
-import { asNodeId, hasQuorum, membersOf, type NodeId, type RaftView } from '../../raft/index.ts';
+import { hasQuorum, membersOf, type NodeId, type RaftView } from '../../raft/index.ts';
 import type {
   Cancel,
   Clock,
@@ -31,13 +31,13 @@ import type {
   Replica,
 } from '../../replica/index.ts';
 import type { Checkpoint, Gate, GatedConnection } from '../transport/gate.ts';
-import { type MembershipChange, nextRejoinChange } from './admission.ts';
 import { Checkpoints, type GuardCheckpoint, type SentHandshake } from './checkpoints.ts';
 import type { RejoinRole } from './former-roles.ts';
 import type { Handshake, PeerHandshakes } from './handshake.ts';
 import { HealthTracker } from './health-tracker.ts';
 import { IdentityTracker, type Standing } from './identity-tracker.ts';
-import { committedMembership, localPosition, membershipOf } from './positions.ts';
+import { MembershipChanges } from './membership-changes.ts';
+import { committedMembership, membershipOf } from './positions.ts';
 import type { ClusterRecord } from './record.ts';
 import { describePendingApproval, isIntact, type RepairApproval } from './repair-approval.ts';
 import { emptyState, type GuardState, readState, StateSaver } from './state-file.ts';
@@ -106,13 +106,11 @@ interface GuardComponents {
 export class Guard implements Gate {
   readonly #options: GuardOptions;
   readonly #checkpoints = new Checkpoints();
+  readonly #changes = new MembershipChanges();
   readonly #health: HealthTracker;
   #components: GuardComponents | null = null;
   #core: RaftView | null = null;
-  #replica: Pick<Replica<never, never, never>, 'changeMembership'> | null = null;
   #isRunning = false;
-  /** The number of membership changes in progress, by operators or for a rejoin. */
-  #pendingChanges = 0;
   #isAbandoned = false;
   #hasSaveFailed = false;
   #ticks = 0;
@@ -165,7 +163,7 @@ export class Guard implements Gate {
 
   /** Attaches the replica, which the guard uses to change the membership when a peer rejoins. */
   attach(replica: Pick<Replica<never, never, never>, 'changeMembership'>): void {
-    this.#replica = replica;
+    this.#changes.replica = replica;
   }
 
   begin(): void {
@@ -202,26 +200,11 @@ export class Guard implements Gate {
     learners: readonly NodeId[],
   ): Promise<ControlOutcome> {
     if (this.#core === null) return { kind: 'stopped' };
-    const { term, index } = localPosition(this.#core);
-    return await this.#change({ voters, learners }, (outcome) => {
-      const hasFailed = outcome.kind === 'refused' && outcome.refusal.definite;
-      if (hasFailed || !this.#isRunning) return;
-      this.#loadedComponents.tracker.recordOperatorChange({ term, index: index + 1 });
+    return await this.#changes.forOperator({ voters, learners }, this.#core, (position) => {
+      if (!this.#isRunning) return;
+      this.#loadedComponents.tracker.recordOperatorChange(position);
       this.#reconcile();
     });
-  }
-
-  async #change(
-    { voters, learners }: MembershipChange,
-    onOutcome: (outcome: ControlOutcome) => void = () => {},
-  ): Promise<ControlOutcome> {
-    this.#pendingChanges++;
-    const outcome = (await this.#replica?.changeMembership(voters, learners)) ?? {
-      kind: 'stopped',
-    };
-    onOutcome(outcome);
-    this.#pendingChanges--;
-    return outcome;
   }
 
   /** Verifies cluster.json, and rewrites it if it is corrupt. Finish iterating before calling `close`. */
@@ -423,7 +406,7 @@ export class Guard implements Gate {
       handshakes = this.#checkpoints.handshakes();
     }
     if (tracker.isNotifyingRemovedMember) this.#reconcileAfter(removalPollMs);
-    if (core !== null && this.#pendingChanges === 0 && !this.#options.returningRole)
+    if (core !== null && this.#changes.isIdle && !this.#options.returningRole)
       tracker.noteFormerRoles(handshakes, core);
     const isUrgent = !isTick && urgentPart(tracker.state) !== urgentPart(saver.saved);
     if (isTick || (isUrgent && !this.#hasSaveFailed)) saver.save(tracker.state);
@@ -431,7 +414,7 @@ export class Guard implements Gate {
     this.#updateCheckpoints(isTick);
     this.#advanceRejoins(handshakes);
     this.#report();
-    if (tracker.stateWithoutBackup !== null && this.#replica !== null)
+    if (tracker.stateWithoutBackup !== null && this.#changes.replica !== null)
       this.#options.onBackupObsolete?.();
   }
 
@@ -485,21 +468,10 @@ export class Guard implements Gate {
   #advanceRejoins(handshakes: PeerHandshakes): void {
     const { tracker, saver } = this.#loadedComponents;
     const [core, cluster] = [this.#core, this.cluster];
-    if (this.#pendingChanges > 0 || core === null || cluster === null) return;
+    if (core === null || cluster === null) return;
     const { returningRole = (peer) => tracker.returningRole(peer, handshakes, core, saver.saved) } =
       this.#options;
-    for (const [peer, handshake] of handshakes) {
-      if (!handshake?.rejoinsAs) continue;
-      const change = nextRejoinChange(
-        cluster,
-        core,
-        asNodeId(peer),
-        handshake,
-        returningRole(peer),
-      );
-      // If the membership change is rejected, the next tick retries it.
-      if (change !== null) return void this.#change(change);
-    }
+    this.#changes.advanceRejoins(cluster, core, handshakes, returningRole);
   }
 
   #report(): void {

@@ -37,10 +37,7 @@ export function readMaelstromOutcome(files: RunFiles): {
   }
 }
 
-/**
- * Rechecks a lin-kv history. Maelstrom ignores errors 20 and 22, so it
- * does not notice when all nodes lose a key.
- */
+/** Rechecks a lin-kv history. Maelstrom ignores errors 20 and 22, so it does not notice when all nodes lose a key. */
 function withErrorsChecked(results: Results, files: RunFiles): Results {
   const text = results.verdict === 'valid' ? (files.text('history.edn') ?? '') : '';
   if (text === '' || detectWorkload(text) !== linKv) return results;

@@ -90,17 +90,19 @@ const results = `{:perf ${perf},
  :valid? ${verdict}}
 `;
 
-const history = [1, 2, 3]
-  .map(
-    (ms) =>
-      `{:type :invoke, :f :read, :value [0 nil], :process ${ms}, :time 0, :index 0}\n{:type :ok, :f :read, :value [0 nil], :process ${ms}, :time ${ms}000000, :index 1}\n`,
-  )
-  .concat(
-    ['majorities-ring', 'one', 'majorities-ring'].map(
-      (shape) =>
-        `{:type :info, :f :start-partition, :value :${shape}, :process :nemesis, :time 5, :index 2}\n{:type :info, :f :start-partition, :value [:isolated {"n0" #{"n1"}}], :process :nemesis, :time 6, :index 3}\n`,
+const history = [
+  ...[1, 2, 3].map((ms) => `:type :invoke, :f :read, :value [0 nil], :process ${ms}, :time 0`),
+  ...[1, 2, 3].map(
+    (ms) => `:type :ok, :f :read, :value [0 nil], :process ${ms}, :time ${ms}000000`,
+  ),
+  ...['majorities-ring', 'one', 'majorities-ring']
+    .flatMap((shape) => [`:${shape}`, '[:isolated {"n0" #{"n1"}}]'])
+    .map(
+      (value) =>
+        `:type :info, :f :start-partition, :value ${value}, :process :nemesis, :time 4000000`,
     ),
-  )
+]
+  .map((fields, index) => `{${fields}, :index ${index}}\n`)
   .join('');
 
 function writeRunDirectory(): void {

@@ -36,7 +36,7 @@
  */
 
 export type { RejoinRole } from '../cluster/identity/former-roles.ts';
-export type { Standing } from '../cluster/identity/identity-tracker.ts';
+export type { Standing } from '../cluster/identity/standing.ts';
 export type { Checkpoint, Gate, GatedConnection } from '../cluster/transport/gate.ts';
 export { LocalNetwork, type LocalNetworkOptions } from '../cluster/transport/local-network.ts';
 export type { Lane, Links, Network, NetworkPlace } from '../cluster/transport/network.ts';

@@ -2,7 +2,7 @@
 
 import { createHash } from 'node:crypto';
 import type { RejoinRole } from '../cluster/identity/former-roles.ts';
-import type { Standing } from '../cluster/identity/identity-tracker.ts';
+import type { Standing } from '../cluster/identity/standing.ts';
 import type { Network } from '../cluster/transport/network.ts';
 import type { StateMachine } from '../machine/machine.ts';
 import type { LogStore, StoreRepair } from '../persistence/index.ts';

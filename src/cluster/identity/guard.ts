@@ -35,11 +35,12 @@ import { Checkpoints, type GuardCheckpoint, type SentHandshake } from './checkpo
 import type { RejoinRole } from './former-roles.ts';
 import type { Handshake, PeerHandshakes } from './handshake.ts';
 import { HealthTracker } from './health-tracker.ts';
-import { IdentityTracker, type Standing } from './identity-tracker.ts';
+import { IdentityTracker } from './identity-tracker.ts';
 import { MembershipChanges } from './membership-changes.ts';
 import { committedMembership, membershipOf } from './positions.ts';
 import type { ClusterRecord } from './record.ts';
 import { describePendingApproval, isIntact, type RepairApproval } from './repair-approval.ts';
+import type { Standing } from './standing.ts';
 import { emptyState, type GuardState, readState, StateSaver } from './state-file.ts';
 
 /** A peer that the guard has rejected, because it belongs to another cluster or history. */

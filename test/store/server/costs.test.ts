@@ -105,10 +105,11 @@ for (const name of Object.keys(baselines) as (keyof typeof baselines)[])
     };
 
     // The `countCalls` run also serves as a warm-up, so that compilation is not counted as allocation.
-    const measured = {
-      ...(await countCalls(work)),
-      kilobytes: (await allocatedBytes(work)) / 1000,
-    };
+    const calls = await countCalls(work);
+    // V8's own allocations add up to 9 % to some runs, so the smallest one counts.
+    const runs: number[] = [];
+    for (let run = 0; run < 3; run++) runs.push(await allocatedBytes(work));
+    const measured = { ...calls, kilobytes: Math.min(...runs) / 1000 };
 
     const { kilobytes, ...counts }: Costs = baselines[name];
     const baseline = {

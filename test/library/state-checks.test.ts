@@ -33,6 +33,16 @@ class Bookings {
   }
 }
 
+/** Its snapshot has a derived value, which a restore changes. */
+class Indexed extends Bookings {
+  override snapshot(): unknown {
+    return { seats: super.snapshot(), position: [...this.seats.keys()].indexOf('s0') };
+  }
+  override restore({ seats }: { seats: object }): void {
+    super.restore(seats);
+  }
+}
+
 class Doubling extends Sum {
   override apply(amount: number): number {
     return super.apply(2 * amount);
@@ -252,14 +262,6 @@ test('divergence in a state larger than 512 KiB is detected even if no further c
 });
 
 test('if snapshots differ only because a restore reordered the state, nodes warn but keep serving', async () => {
-  class Indexed extends Bookings {
-    override snapshot(): unknown {
-      return { seats: super.snapshot(), position: [...this.seats.keys()].indexOf('s0') };
-    }
-    override restore({ seats }: { seats: object }): void {
-      super.restore(seats);
-    }
-  }
   const cluster = new DurableCluster({ machine: () => new Indexed(), settings, machineVersion: 1 });
   await cluster.start('abc');
   for (const ids of ['bc', '', 'c', 'abc']) {
@@ -337,14 +339,6 @@ test('a directory of 0.8.0 opens with its shared objects, and its result digests
 });
 
 test('with machineVersion, a restore that changes derived values stops no node, even after a comparison that agreed', async () => {
-  class Indexed extends Bookings {
-    override snapshot(): unknown {
-      return { seats: super.snapshot(), position: [...this.seats.keys()].indexOf('s0') };
-    }
-    override restore({ seats }: { seats: object }): void {
-      super.restore(seats);
-    }
-  }
   const cluster = new DurableCluster({ machine: () => new Indexed(), machineVersion: 1 });
   await cluster.start('ab');
   await cluster.start('c', { settings: { snapshotEntries: 1 } });

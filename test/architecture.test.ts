@@ -292,7 +292,7 @@ const timingFields: readonly string[] = [
   'electionTimeoutTicks',
   'hasTraffic',
   'intervalTicks',
-  'isTrial',
+  'isProbing',
   'links',
   'roundTrip',
   'stallTicks',

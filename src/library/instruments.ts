@@ -51,7 +51,7 @@ export type Readiness = {
 
 interface Health {
   readonly hasDirectory: boolean;
-  isDamaged(): boolean;
+  isCorrupt(): boolean;
   readiness(): Readiness;
 }
 
@@ -112,7 +112,7 @@ function registerCorruption(registry: Registry, health: Health): void {
       name: 'raft_damaged',
       help: 'Whether this node has found a damaged file and has not repaired it yet, 0 or 1. Normally 0.',
     },
-    () => Number(health.isDamaged()),
+    () => Number(health.isCorrupt()),
   );
   registerReadiness(registry, health, ['undamaged', 'rejoined']);
 }

@@ -12,7 +12,7 @@ import type { Divergence } from './divergence/divergence.ts';
 import type { Formats } from './formats.ts';
 import type { NodeMetrics } from './instruments.ts';
 import type { LoggedCommand } from './machine/logged-command.ts';
-import type { DamageEvent } from './repair/damage-event.ts';
+import type { CorruptionEvent } from './repair/corruption-event.ts';
 
 /** Where a node stores its durable data: term, vote, log and snapshots. */
 export type Storage =
@@ -157,7 +157,7 @@ export interface NodeObserver<Command = unknown, Result = unknown> {
    */
   onStanding?(standing: Standing): void;
   /** Called when a file is corrupt, and at each step of healing. Log each event: an operator should check the disk. */
-  onDamage?(event: DamageEvent): void;
+  onDamage?(event: CorruptionEvent): void;
   /** The node has stopped because of a failure; see `RaftNode.stopped`. */
   onHalted?(reason: string): void;
 }

@@ -28,7 +28,7 @@ import type { QueryRequest } from './machine/text-machine.ts';
 import type { CurrentReplica } from './node/current-replica.ts';
 import { type TimeLimits, timeLimits } from './node/time-limits.ts';
 import { checkNames, checkTimeout } from './option-checks.ts';
-import type { DamageEvent } from './repair/damage-event.ts';
+import type { CorruptionEvent } from './repair/corruption-event.ts';
 
 /** The options of one operation. */
 export interface OperationOptions {
@@ -44,7 +44,7 @@ export type Asking<Query> = undefined extends Query
 /** The state of a node. */
 export interface NodeStatus extends RaftStatus {
   /** The node's latest file corruption event; null while its files are intact. */
-  readonly damage: DamageEvent | null;
+  readonly damage: CorruptionEvent | null;
 }
 
 /**
@@ -63,14 +63,14 @@ interface NodeLifecycle<Query> {
 
 /** The internal components to which a `RaftNode` delegates. */
 export interface NodeParts<Command, Query, Result> {
-  readonly life: NodeLifecycle<Query>;
+  readonly lifecycle: NodeLifecycle<Query>;
   /** Queries this node's copy of the machine. */
   readonly answer: (query: Query) => Text;
   readonly formats: Pick<Formats<Command, Result, unknown>, 'command' | 'result'>;
   readonly backups: { write(path: string, limits: TimeLimits): Promise<Outcome<unknown>> };
   readonly controls: Pick<Controls, 'ask'>;
   readonly warnings: () => readonly string[];
-  readonly damage: () => DamageEvent | null;
+  readonly corruption: () => CorruptionEvent | null;
   /** The node's option `timeoutMs`. */
   readonly timeoutMs: number | undefined;
   readonly maxCommandBytes: number;
@@ -94,7 +94,7 @@ export class RaftNode<Command, Query, Result> {
   constructor(id: string, parts: NodeParts<Command, Query, Result>) {
     this.id = id;
     this.#parts = parts;
-    this.stopped = parts.life.ending.ended;
+    this.stopped = parts.lifecycle.ending.ended;
   }
 
   /**
@@ -105,7 +105,7 @@ export class RaftNode<Command, Query, Result> {
    * @throws OperationError when the node stops first
    */
   get ready(): Promise<void> {
-    this.#ready ??= this.#parts.life.whenReady().then((isReady) => {
+    this.#ready ??= this.#parts.lifecycle.whenReady().then((isReady) => {
       if (!isReady) throw this.#error('stopped', false, rejectionMessages.stopped);
     });
     // Avoid an unhandled rejection if the application never awaits the promise.
@@ -145,10 +145,18 @@ export class RaftNode<Command, Query, Result> {
    * @throws whatever the machine throws
    */
   queryStale(...[query]: Asking<Query>): Result {
-    const { answer, formats, life } = this.#parts;
-    if (life.ending.reason !== null || life.wrongState !== null || !life.recovery.hasState) {
-      if (life.ending.hasBegun) throw this.#error('stopped', false, rejectionMessages.stopped);
-      throw this.#error('noLeader', false, life.exclusion ?? 'this node is repairing its data');
+    const { answer, formats, lifecycle } = this.#parts;
+    if (
+      lifecycle.ending.reason !== null ||
+      lifecycle.wrongState !== null ||
+      !lifecycle.recovery.hasState
+    ) {
+      if (lifecycle.ending.hasBegun) throw this.#error('stopped', false, rejectionMessages.stopped);
+      throw this.#error(
+        'noLeader',
+        false,
+        lifecycle.exclusion ?? 'this node is repairing its data',
+      );
     }
     return formats.result.decode(bytesOf(answer(query as Query)));
   }
@@ -181,7 +189,9 @@ export class RaftNode<Command, Query, Result> {
       request = { query: operation.query, failure: null };
       encoded = { kind: 'query', query: request };
     }
-    const outcome = await this.#track(this.#parts.life.replica.submit(encoded, timeoutMs, limitMs));
+    const outcome = await this.#track(
+      this.#parts.lifecycle.replica.submit(encoded, timeoutMs, limitMs),
+    );
     if (request?.failure) throw request.failure.error;
     if (outcome.kind !== 'done') return outcome;
     return { ...outcome, result: this.#decodeResult(outcome.result, operation.kind) };
@@ -200,7 +210,7 @@ export class RaftNode<Command, Query, Result> {
     checkOptionalOptions('an operation', options, { timeoutMs: 'number' });
     const { timeoutMs = this.#parts.timeoutMs } = options;
     if (timeoutMs !== undefined) checkTimeout(timeoutMs);
-    return timeLimits(timeoutMs, this.#parts.life.replica);
+    return timeLimits(timeoutMs, this.#parts.lifecycle.replica);
   }
 
   /** @throws TypeError if the result is not decodable. For a command, the message says that it has taken effect */
@@ -239,12 +249,12 @@ export class RaftNode<Command, Query, Result> {
    * version does not support.
    */
   get commandVersion(): number {
-    return this.#parts.life.commandVersion;
+    return this.#parts.lifecycle.commandVersion;
   }
 
   /** The leader, or null if there has been no recent contact with one or this node has stopped. */
   get leader(): string | null {
-    return this.#parts.life.replica.status().leader;
+    return this.#parts.lifecycle.replica.status().leader;
   }
 
   /**
@@ -252,14 +262,16 @@ export class RaftNode<Command, Query, Result> {
    * shown as a follower without a leader, with the reason in `haltReason`.
    */
   status(): NodeStatus {
-    return { ...this.#parts.life.replica.status(), damage: this.#parts.damage() };
+    return { ...this.#parts.lifecycle.replica.status(), damage: this.#parts.corruption() };
   }
 
   /** Explains in plain text what this node is waiting for, and lists its current warnings. */
   explain(): string {
-    const { life, damage, warnings } = this.#parts;
-    const problems = [damage()?.message, ...(life.ending.hasBegun ? [] : warnings())];
-    return life.exclusion ?? [...problems, life.replica.explain()].filter(Boolean).join('\n');
+    const { lifecycle, corruption, warnings } = this.#parts;
+    const problems = [corruption()?.message, ...(lifecycle.ending.hasBegun ? [] : warnings())];
+    return (
+      lifecycle.exclusion ?? [...problems, lifecycle.replica.explain()].filter(Boolean).join('\n')
+    );
   }
 
   /**
@@ -291,7 +303,7 @@ export class RaftNode<Command, Query, Result> {
   }
 
   async #control(request: ControlRequest): Promise<void> {
-    const { ending, replica } = this.#parts.life;
+    const { ending, replica } = this.#parts.lifecycle;
     if (ending.hasBegun || replica.isLeaving)
       throw this.#error('stopped', false, rejectionMessages.stopped);
     const failure = await this.#parts.controls.ask(request);
@@ -321,7 +333,7 @@ export class RaftNode<Command, Query, Result> {
    * or time out. A leader then transfers leadership, so that clients need not wait for an election. `stop` ends the wait.
    */
   async leave(): Promise<void> {
-    const { replica: current } = this.#parts.life;
+    const { replica: current } = this.#parts.lifecycle;
     current.isLeaving = true;
     await this.#pendingCount.whenZero();
     await current.replica?.prepareToLeave();
@@ -330,7 +342,7 @@ export class RaftNode<Command, Query, Result> {
 
   /** Stops the node and closes everything. Pending operations end as refused or unknown. */
   async stop(): Promise<void> {
-    this.#parts.life.stop();
+    this.#parts.lifecycle.stop();
     await this.stopped;
   }
 
@@ -339,7 +351,8 @@ export class RaftNode<Command, Query, Result> {
       case 'done':
         return outcome.result;
       case 'refused': {
-        const why = this.#parts.life.exclusion ?? explainRejection(outcome.reason, this.status());
+        const why =
+          this.#parts.lifecycle.exclusion ?? explainRejection(outcome.reason, this.status());
         throw this.#error(outcome.reason, false, why);
       }
       case 'unknown':
@@ -349,7 +362,7 @@ export class RaftNode<Command, Query, Result> {
 
   #error(reason: OperationError['reason'], mayHaveHappened: boolean, what: string): OperationError {
     const failure = failed(reason, mayHaveHappened, what);
-    return errorOf(withNodePrefix(this.id, this.#parts.life.ending.reason, failure));
+    return errorOf(withNodePrefix(this.id, this.#parts.lifecycle.ending.reason, failure));
   }
 }
 

@@ -74,7 +74,9 @@ export interface HealableFiles {
    */
   scrub(stepBytes: number): AsyncIterable<{ readonly bytes: number }>;
   /** Registers a callback for corruption found outside `scrub`. It runs before the operation that found it fails. */
-  watch(onDamage: (corruption: { readonly where: string; readonly what: string }) => void): void;
+  watch(
+    onCorruption: (corruption: { readonly where: string; readonly what: string }) => void,
+  ): void;
   /** Closes the files. `MachineFiles.open` may follow. */
   close(): Promise<void>;
 }

@@ -4,7 +4,7 @@
 export interface SessionOwner {
   /** The ID of the node that owns the session. */
   readonly node: string;
-  /** The node's incarnation number, which changes at every restart. */
+  /** The node's incarnation number, which changes at every restart. Logs and traces store it under this key. */
   readonly life: number;
 }
 

@@ -92,7 +92,7 @@ export class ReplicatedMachine<
     const { replica, settings } = this.#requireRunning();
     const { tickMs = defaultTickMs } = this.#options;
     // This transport measures no links, so the response timeout equals the election timeout.
-    const electionTicks = Math.round(replica.patienceMs() / tickMs);
+    const electionTicks = Math.round(replica.responseTimeoutMs() / tickMs);
     return estimateRoundTrip(electionTicks, settings, this.#node.nodeIds.length) * tickMs;
   }
 

@@ -5,7 +5,7 @@ import { checkOptionTypes, type OptionKinds } from '../common/options.ts';
 import { inMicrotask } from '../common/timers.ts';
 import type { LogIndex, SnapshotChunk, SnapshotMeta } from '../raft/index.ts';
 import { failStopDisk } from './disk/fail-stop-disk.ts';
-import { corruptionOf, type FileDamage, type ScrubStep } from './integrity/file-damage.ts';
+import { corruptionOf, type FileCorruption, type ScrubStep } from './integrity/file-corruption.ts';
 import type { LogUsage } from './log/segment-sizes.ts';
 import type { LogWrite, SegmentedLog } from './log/segmented-log.ts';
 import type {
@@ -73,7 +73,7 @@ export class FileStore<Command> implements LogStore<Command> {
   #isBusy = false;
   #failure: Error | null = null;
   /** A repair of the lock file that `checkOwnership` has made, and the next scrub reports. */
-  #lockRepair: FileDamage | null = null;
+  #lockRepair: FileCorruption | null = null;
   #onIdle: (() => void) | null = null;
   /** The locally created snapshots that are still being written to disk. */
   readonly #saves = new Set<Promise<void>>();

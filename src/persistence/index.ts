@@ -28,7 +28,7 @@ export {
 export type { Disk, DiskFile, ReadableFile } from './disk/disk.ts';
 export { type DiskObserver, type NodeDiskOptions, nodeDisk } from './disk/node-disk.ts';
 export { FileStore } from './file-store.ts';
-export type { FileDamage, ScrubStep } from './integrity/file-damage.ts';
+export type { FileCorruption, ScrubStep } from './integrity/file-corruption.ts';
 export type { CommandFormat } from './log/log-record.ts';
 export type { LogUsage } from './log/segment-sizes.ts';
 export type {

@@ -13,7 +13,7 @@ import {
   seedOf,
   writeTempIdentity,
 } from './identity.ts';
-import type { FileDamage, ScrubStep } from './integrity/file-damage.ts';
+import type { FileCorruption, ScrubStep } from './integrity/file-corruption.ts';
 import { scrubStore } from './integrity/scrubbing.ts';
 import type { LogReadResult, SegmentReadResult } from './log/log-reading.ts';
 import { addSegmentStart, type CommandFormat } from './log/log-record.ts';
@@ -65,7 +65,7 @@ export interface FileStoreOptions<Command> {
   /** Called when crash recovery has discarded a torn write. */
   readonly onRepair?: (repair: StoreRepair) => void;
   /** Called when a read or write of the open store detects corruption, before the operation fails. */
-  readonly onDamage?: (corruption: FileDamage) => void;
+  readonly onDamage?: (corruption: FileCorruption) => void;
 }
 
 /** `FileStoreOptions` after defaults have been applied. */
@@ -105,7 +105,7 @@ async function open<Command>(options: ResolvedOptions<Command>): Promise<OpenedS
   checkOwner(identity, options);
   if (names.includes(discardMarker)) await discardLog(options, identity);
   const readResult = await readStore(disk, identity, format);
-  if (readResult.kind === 'damaged') throw refusalOf(readResult.damage, disk);
+  if (readResult.kind === 'damaged') throw refusalOf(readResult.corruption, disk);
   const { log: logResult, replay, current } = readResult;
 
   // Validation has passed. Recovery modifies files only from here on, so a corrupt store is left untouched.

@@ -11,7 +11,7 @@ import {
 import { whenSafeToReplace } from '../common/replacement-advice.ts';
 import { systemRemedy } from '../common/system-remedy.ts';
 import { pathIn, type ReadOnlyDisk } from './disk/disk.ts';
-import { problemText, readWithRetries } from './integrity/file-damage.ts';
+import { problemText, readWithRetries } from './integrity/file-corruption.ts';
 
 /** The kind of problem that prevents a store from being opened or written. */
 export type StoreProblem =

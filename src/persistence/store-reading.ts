@@ -54,7 +54,7 @@ export type StoreReadResult<Command> = {
       /** The segment for the next write. */
       readonly current: SegmentReadResult;
     }
-  | { readonly kind: 'damaged'; readonly damage: Corruption }
+  | { readonly kind: 'damaged'; readonly corruption: Corruption }
 );
 
 /** @param onRecord called for each valid record, in order */
@@ -69,14 +69,14 @@ export async function readStore<Command>(
     replay.apply(record);
     onRecord(record, location);
   });
-  const corrupt = (damage: Corruption): StoreReadResult<Command> => ({
+  const corrupt = (corruption: Corruption): StoreReadResult<Command> => ({
     kind: 'damaged',
     log,
     replay,
-    damage,
+    corruption,
   });
   const { current } = log;
-  if (current === null) return corrupt(log.damage);
+  if (current === null) return corrupt(log.corruption);
   const gap = replay.gap();
   // A gap between the snapshot and the first entry means that old segments were lost. Report the segment that precedes
   // the oldest existing segment as missing.

@@ -17,7 +17,7 @@ import { isUpToDate, lastIndex, lastTerm, lastWithTermAtMost } from './log.ts';
 import { mayCampaign, membershipInEffect } from './membership.ts';
 import type { PreVoteResponse, TimeoutNow, VoteRequest, VoteResponse } from './messages.ts';
 import { drop } from './outbox.ts';
-import { hasWonPreVote, recordPreVote, requestPreVotes, startPreVote } from './pre-vote.ts';
+import { becomePreCandidate, hasWonPreVote, recordPreVote, requestPreVotes } from './pre-vote.ts';
 import { allVoters, hasQuorum, isSameGroup } from './quorum.ts';
 import { isBoundByLease } from './reads.ts';
 import { becomeFollower, changeRole, enterTerm, hasLiveLeader } from './roles.ts';
@@ -57,14 +57,14 @@ export function handleVoteRequest(state: RaftState<unknown>, message: VoteReques
 
 /**
  * Advances time by one tick for a node that is not leader. When the election timeout has passed,
- * the node starts an election. Unlike in Figure 2, a pre-vote comes before `startCampaign`.
+ * the node starts an election. Unlike in Figure 2, a pre-vote comes before `startElection`.
  */
 export function tickElection(
   state: RaftState<unknown>,
   role: Follower | PreCandidate | Candidate,
 ): void {
   if (tickElectionTimer(state) || canWinAlone(state, role)) {
-    if (mayCampaign(state)) startElection(state);
+    if (mayCampaign(state)) startPreVote(state);
     else resetElectionTimer(state);
   } else if (role.kind !== 'follower') {
     retryRequests(state, role);
@@ -72,7 +72,7 @@ export function tickElection(
 }
 
 /** Becomes a candidate and starts an election, in the steps of Figure 2. (Paper 5.2) */
-function startCampaign(state: RaftState<unknown>, isTransfer: boolean): void {
+function startElection(state: RaftState<unknown>, isTransfer: boolean): void {
   // Increment the term, and vote for this node. `countOwnVote` counts that vote once it is durable.
   enterTerm(state, asTerm(state.currentTerm + 1), state.id);
   const role = createCandidate(isTransfer);
@@ -144,9 +144,9 @@ function addOnce(nodes: NodeId[], node: NodeId): void {
 // ---- Beyond Figure 2: pre-vote, retries, a sole voter, match hints and leadership transfer ----
 
 /** Begins an election with a pre-vote (pre-vote.ts), which a sole voter wins immediately. */
-function startElection(state: RaftState<unknown>): void {
-  const role = startPreVote(state);
-  if (hasWonPreVote(state, role)) startCampaign(state, false);
+function startPreVote(state: RaftState<unknown>): void {
+  const role = becomePreCandidate(state);
+  if (hasWonPreVote(state, role)) startElection(state, false);
 }
 
 /** Counts a voter's response. With the pre-votes of a majority, the node becomes a candidate. */
@@ -156,7 +156,7 @@ export function handlePreVoteResponse(
   message: PreVoteResponse,
 ): void {
   recordPreVote(state, role, message);
-  if (hasWonPreVote(state, role)) startCampaign(state, false);
+  if (hasWonPreVote(state, role)) startElection(state, false);
 }
 
 /** Retransmits the vote requests from time to time, because a request or its response may have been lost. */
@@ -196,6 +196,6 @@ export function handleTimeoutNow(
   const mayVote = membershipInEffect(state).voters.includes(state.id);
   // The leader has missed that this node is behind, or is of a version that ignores it: see transfer.ts.
   if (state.isBehind && role.leader === message.from) notifyLeader(state);
-  else if (mayVote && role.leader === message.from) startCampaign(state, true);
+  else if (mayVote && role.leader === message.from) startElection(state, true);
   else drop(state, message, 'stale');
 }

@@ -20,14 +20,14 @@ import * as timing from './timing/index.ts';
 import { asTerm } from './types.ts';
 
 /** Becomes a pre-candidate, and asks the voters whether they would vote for this node. */
-export function startPreVote(state: RaftState<unknown>): PreCandidate {
+export function becomePreCandidate(state: RaftState<unknown>): PreCandidate {
   state.campaigns++;
   resetElectionTimer(state);
   const role: PreCandidate = {
     kind: 'preCandidate',
     firstRound: state.preVoteRound + 1,
     granted: [state.id],
-    isTrial: timing.startsWithProbing(state),
+    isProbing: timing.startsWithProbing(state),
     ticksSinceRequest: 0,
   };
   changeRole(state, role, 'electionTimeout');

@@ -50,7 +50,7 @@ export interface PreCandidate {
   /** The nodes that would vote for this one, itself included. */
   readonly granted: NodeId[];
   /** Whether the node is probing: asking one voter at a time until one responds. See timing/pre-vote-probing.ts. */
-  isTrial?: boolean;
+  isProbing: boolean;
   ticksSinceRequest: number;
 }
 

@@ -59,7 +59,7 @@ export {
   peerMessageKinds,
   type WireFormat,
 } from './parse-peer-message.ts';
-export type { SurveyWord } from './relaying/link-probe.ts';
+export type { ProbeMessage } from './relaying/link-probe.ts';
 export type { Packet, RelayedPacket } from './relaying/packet.ts';
 export {
   type Addressed,

@@ -52,7 +52,7 @@ export class PeerLinks<Command, Result> {
   /** Passes the transport's response timeout for a peer to the core, if it has changed. */
   updateMeasures(peer: NodeId): void {
     const { tickMs = defaultTickMs } = this.#options;
-    const ticks = Math.floor((this.measures(peer)?.patienceMs ?? 0) / tickMs);
+    const ticks = Math.floor((this.measures(peer)?.responseTimeoutMs ?? 0) / tickMs);
     if (ticks !== linkTicks(this.#driver.view, peer))
       this.#driver.step({ kind: 'linkMeasured', peer, ticks });
   }

@@ -164,7 +164,7 @@ export class Replica<Command, Query, Result> {
    * The response timeout for a node, in milliseconds, based on the election timeout and the link. If `node` is
    * omitted, a follower that knows its leader uses the link to the leader, and any other node uses its slowest link.
    */
-  patienceMs(node: NodeId | null = this.leader): number {
+  responseTimeoutMs(node: NodeId | null = this.leader): number {
     return this.#links.responseTimeoutMs(node);
   }
 

@@ -71,7 +71,7 @@ export interface LinkMeasures {
    * The response timeout for a small message, in milliseconds. It allows for the worst recent round trips, and for a
    * link saturated by large messages.
    */
-  readonly patienceMs: number;
+  readonly responseTimeoutMs: number;
   /** The entries, snapshots and commands that were sent and are not known to have arrived, in bytes. */
   readonly waitingBytes: number;
   /** The link's queueing delay: the age of the oldest unacknowledged data minus one round trip, in milliseconds. */

@@ -158,7 +158,9 @@ test('a malformed control message from a peer is rejected', () => {
     oldest: 1,
     request: { kind: 'changeMembership', voters: ['a'], learners: [] },
   } as const;
-  assert.deepEqual(parseControl(encodeControl(valid)), valid);
+  const parsed = parseControl(Buffer.from(JSON.stringify(valid)));
+  assert.equal(parsed.incarnation, 1);
+  assert.deepEqual(JSON.parse(Buffer.from(encodeControl(parsed)).toString()), valid);
   const malformed: readonly object[] = [
     { ...valid, term: -1 },
     { ...valid, life: 'x' },

@@ -114,7 +114,7 @@ for (const relaying of [true, false]) {
     const read = advanceUntilSettled(clock, follower.query('sum', { timeoutMs: 1000 }));
     if (relaying) assert.equal(await read, 1);
     else await assert.rejects(read, { reason: 'noLeader' });
-    assert.deepEqual([...kinds].sort(), relaying ? ['direct', 'relayed', 'survey'] : ['direct']);
+    assert.deepEqual([...kinds].sort(), relaying ? ['direct', 'probe', 'relayed'] : ['direct']);
     cut = [];
     assert.equal(await advanceUntilSettled(clock, follower.command(2)), 3);
   });

@@ -54,15 +54,15 @@ async function startCluster(t: TestContext, rejoinAs?: 'voter') {
   await engine.engine.flush();
   await engine.engine.compacted();
   const tables = join(cluster.root, 'c-words');
-  const damageTables = async (): Promise<void> => {
+  const corruptTables = async (): Promise<void> => {
     for (const table of filesEndingIn(tables, '.table')) await flipBit(table, 10).catch(() => {});
   };
-  return { site: cluster, engine, tables, damageTables };
+  return { site: cluster, engine, tables, corruptTables };
 }
 
 test('a node repairs itself when a scrub finds a corrupt SSTable, and keeps its state machine object', async (t) => {
-  const { site: cluster, engine, tables, damageTables } = await startCluster(t, 'voter');
-  await damageTables();
+  const { site: cluster, engine, tables, corruptTables } = await startCluster(t, 'voter');
+  await corruptTables();
   await cluster.untilReported('c', /intact again/);
   assert.match(cluster.eventsOf('c')[0]?.where ?? '', /c-words\/\d+\.table/);
   for (let at = 0; at < 50; at++)
@@ -73,16 +73,16 @@ test('a node repairs itself when a scrub finds a corrupt SSTable, and keeps its 
 });
 
 test('a node repairs itself when a command reads a corrupt SSTable', async (t) => {
-  const { site: cluster, damageTables } = await startCluster(t, 'voter');
-  await damageTables();
+  const { site: cluster, corruptTables } = await startCluster(t, 'voter');
+  await corruptTables();
   await cluster.nodeOf('a').submit({ kind: 'command', command: ['first', 'new'] }, longTimeout);
   await cluster.untilReported('c', /intact again/);
   assert.equal(await cluster.nodeOf('c').query('first', longTimeout), 'new');
 });
 
 test('a corrupt SSTable halts a node with advice to set rejoinAs, and the node heals once it is set', async (t) => {
-  const { site: cluster, engine, damageTables } = await startCluster(t);
-  await damageTables();
+  const { site: cluster, engine, corruptTables } = await startCluster(t);
+  await corruptTables();
   await cluster.nodeOf('a').command(['first', 'new'], longTimeout);
   assert.match(
     (await cluster.nodeOf('c').stopped) ?? '',

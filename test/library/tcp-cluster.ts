@@ -7,7 +7,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { TestContext } from 'node:test';
 import {
-  type DamageEvent,
+  type CorruptionEvent,
   type NodeOptions,
   type RaftNode,
   startNode,
@@ -33,7 +33,7 @@ export class TcpCluster<C, Q, R, S> {
   };
   readonly #optionsOf: OptionsOf<C, Q, R, S>;
   readonly #nodes: readonly string[];
-  readonly #started = new Map<string, { events: DamageEvent[]; registry: Registry }>();
+  readonly #started = new Map<string, { events: CorruptionEvent[]; registry: Registry }>();
   readonly #running = new Map<string, RaftNode<C, Q, R>>();
 
   constructor(
@@ -61,7 +61,7 @@ export class TcpCluster<C, Q, R, S> {
     overrides: Partial<NodeOptions<C, Q, R, S>> = {},
   ): Promise<RaftNode<C, Q, R>> {
     await this.#running.get(id)?.stop();
-    const events: DamageEvent[] = [];
+    const events: CorruptionEvent[] = [];
     const registry = new Registry();
     this.#started.set(id, { events, registry });
     const node = await this.library.startNode({
@@ -83,7 +83,7 @@ export class TcpCluster<C, Q, R, S> {
     return this.#running.get(id) ?? assert.fail(id);
   }
 
-  eventsOf(id: string): readonly DamageEvent[] {
+  eventsOf(id: string): readonly CorruptionEvent[] {
     return this.#started.get(id)?.events ?? [];
   }
 

@@ -1,6 +1,6 @@
 /** Helpers for testing the scrubs of the log store and the engine. */
 
-import { corruptionOf, type ScrubStep } from '../../src/persistence/integrity/file-damage.ts';
+import { corruptionOf, type ScrubStep } from '../../src/persistence/integrity/file-corruption.ts';
 
 /** Runs a whole scrub, and summarizes the result as `intact`, `damaged FILE` or `repaired FILE`. */
 export async function runScrub(steps: AsyncIterable<ScrubStep>): Promise<string> {
@@ -12,9 +12,9 @@ export async function runScrub(steps: AsyncIterable<ScrubStep>): Promise<string>
     }
     return result;
   } catch (error) {
-    const damage = corruptionOf(error);
-    if (damage === null) throw error;
-    return `damaged ${nameIn(damage.where)}`;
+    const corruption = corruptionOf(error);
+    if (corruption === null) throw error;
+    return `damaged ${nameIn(corruption.where)}`;
   }
 }
 

@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { corruptionOf } from '../../src/persistence/integrity/file-damage.ts';
+import { corruptionOf } from '../../src/persistence/integrity/file-corruption.ts';
 import { examineStore } from '../../src/persistence/repair/examine.ts';
 import { repairStore } from '../../src/persistence/repair/repair.ts';
 import { planRepair } from '../../src/persistence/repair/repair-plan.ts';
@@ -25,9 +25,9 @@ async function findCorruptFile(disk: MemoryDisk): Promise<string | null> {
     assert.equal((await storeOn(disk.copy(), 600).load()).entries.length, 14);
     return null;
   } catch (error) {
-    const damage = corruptionOf(error);
-    if (damage === null) throw error;
-    return /([^/,]+)(, byte \d+)?$/.exec(damage.where)?.[1] ?? '';
+    const corruption = corruptionOf(error);
+    if (corruption === null) throw error;
+    return /([^/,]+)(, byte \d+)?$/.exec(corruption.where)?.[1] ?? '';
   }
 }
 

@@ -14,15 +14,15 @@ function relayedNode() {
     id: far,
     nodes: [far, leader, relay],
     clock: new VirtualClock(),
-    life: 1,
-    sendOver: (to, { kind }) => kind !== 'survey' && hops.push(to),
+    incarnation: 1,
+    sendOver: (to, { kind }) => kind !== 'probe' && hops.push(to),
     encode: String,
     decode: () => null,
     deliver() {},
     onLost: (peer) => losses.push(peer),
   });
   const receiveProbe = (number: number, heard: Record<string, NodeId[]>): void =>
-    transport.receive(leader, { kind: 'survey', word: { number, heard } });
+    transport.receive(leader, { kind: 'probe', probe: { number, heard } });
   /** Sends a message to the leader. Returns its first hop, and the losses reported since the last call. */
   function send() {
     transport.carry(leader, 'a message');

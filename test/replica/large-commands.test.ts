@@ -250,7 +250,7 @@ test('when polled about a forwarded command, the leader does not answer "unknown
     return cluster.sent.length;
   };
   assert.equal(responses(), 0);
-  await cluster.clock.advance(2 * leader.replica.patienceMs() + 500);
+  await cluster.clock.advance(2 * leader.replica.responseTimeoutMs() + 500);
   assert.equal(responses(), 1);
 });
 

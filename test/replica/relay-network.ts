@@ -49,19 +49,19 @@ export class RelayNetwork {
       id,
       nodes: this.nodes,
       clock: this.clock,
-      life: this.#incarnations++,
+      incarnation: this.#incarnations++,
       sendOver: (to, packet) => this.#transmit(id, to, packet),
       encode: (message) => message,
       decode: (_from, message) => message,
       deliver: (message) => this.#onDelivered(message),
       onLost: (peer) => this.lost.push({ at: id, peer }),
-      patienceMs: () => this.responseTimeoutMs,
+      responseTimeoutMs: () => this.responseTimeoutMs,
     });
   }
 
   #transmit(from: NodeId, to: NodeId, packet: Packet<TestMessage>): void {
     this.packets++;
-    if (packet.kind === 'survey') this.probePackets++;
+    if (packet.kind === 'probe') this.probePackets++;
     for (let copy = 0; copy < this.copies; copy++) {
       this.clock.after(this.delayMs + (this.extraMs.get(`${from}>${to}`) ?? 0), () => {
         if (this.cut.has(`${from}>${to}`) || this.down.has(from) || this.down.has(to)) return;

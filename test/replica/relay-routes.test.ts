@@ -128,9 +128,9 @@ test('a broken direct link is retested with copies of relayed messages, but neve
 
 test('a large cluster joins link probes started by an older version, but starts none', async () => {
   const network = new RelayNetwork(9);
-  const word = { number: 1, heard: { n8: [] } };
+  const probe = { number: 1, heard: { n8: [] } };
   network.cutLink(0, 3);
-  network.transports.get(network.node(0))?.receive(network.node(8), { kind: 'survey', word });
+  network.transports.get(network.node(0))?.receive(network.node(8), { kind: 'probe', probe });
   await network.clock.advance(100);
   assert.ok(network.probePackets > 0);
   assert.deepEqual(

@@ -271,8 +271,8 @@ test('a link that is busy with a large message is not treated as broken or route
   transport?.noteBytes(to, 1_000_000);
   network.send({ kind: 'appendRequest', from, to, text: 'behind a long message' });
   network.transports.get(network.node(2))?.receive(from, {
-    kind: 'survey',
-    word: { number: 7, heard: {} },
+    kind: 'probe',
+    probe: { number: 7, heard: {} },
   });
   await network.clock.advance(800);
   assert.equal(transport?.reaches(to), true);
@@ -379,8 +379,8 @@ test('a node respects its probe message rate limit, however many probes its peer
   const network = new RelayNetwork(7);
   for (let peer = 1; peer < 7; peer++) network.down.add(network.node(peer));
   for (let number = 1; number <= 1000; number++) {
-    const word = { number, heard: {} };
-    network.transports.get(network.node(0))?.receive(network.node(1), { kind: 'survey', word });
+    const probe = { number, heard: {} };
+    network.transports.get(network.node(0))?.receive(network.node(1), { kind: 'probe', probe });
     await network.clock.advance(10);
   }
   // The rate limit allows ten seconds' worth of probe messages, a two-second burst, and the remainder of one batch.

@@ -79,7 +79,7 @@ test('a request queued behind a large entry does not time out right after the la
 test('without link measurements, the timeout for any node is the election timeout', async () => {
   const { leader, follower } = leaderAndFollower(await withLeader(3));
   for (const { replica } of [leader, follower]) {
-    assert.equal(replica.patienceMs(), 10 * replica.status().electionTicks);
+    assert.equal(replica.responseTimeoutMs(), 10 * replica.status().electionTicks);
   }
 });
 
@@ -115,10 +115,10 @@ test('a direct link that delivers responses stays in use, even if a link probe c
     const transport = network.transports.get(node);
     assert.ok(transport);
     const receive = transport.receive.bind(transport);
-    transport.receive = (from, packet) => void (packet.kind === 'survey' || receive(from, packet));
+    transport.receive = (from, packet) => void (packet.kind === 'probe' || receive(from, packet));
   }
-  const word = { number: 1, heard: { n2: [n0], n1: [n2] } };
-  network.transports.get(n0)?.receive(n2, { kind: 'survey', word });
+  const probe = { number: 1, heard: { n2: [n0], n1: [n2] } };
+  network.transports.get(n0)?.receive(n2, { kind: 'probe', probe });
   await network.sendRequests(0, 1300);
   network.down.add(n2);
   network.resetCounts();
@@ -182,8 +182,8 @@ test('a high-latency direct link stays in use if a large message is sent on it d
   const network = new RelayNetwork(3);
   network.responseTimeoutMs = 1200;
   network.extraMs.set('n0>n1', 300).set('n1>n0', 300);
-  const word = { number: 1, heard: {} };
-  network.transports.get(network.node(2))?.receive(network.node(0), { kind: 'survey', word });
+  const probe = { number: 1, heard: {} };
+  network.transports.get(network.node(2))?.receive(network.node(0), { kind: 'probe', probe });
   await network.clock.advance(100);
   network.transports.get(network.node(0))?.noteBytes(network.node(1), 1_000_000);
   await network.clock.advance(5000);

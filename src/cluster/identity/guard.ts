@@ -18,7 +18,7 @@
 
 import type { Disk } from '../../persistence/disk/disk.ts';
 import { readIdentity } from '../../persistence/identity.ts';
-import type { ScrubStep } from '../../persistence/integrity/file-damage.ts';
+import type { ScrubStep } from '../../persistence/integrity/file-corruption.ts';
 import type { StoredLog } from '../../persistence/log-store.ts';
 import { markLogForDiscard } from '../../persistence/open-store.ts';
 import { hasQuorum, membersOf, type NodeId, type RaftView } from '../../raft/index.ts';
@@ -246,8 +246,9 @@ export class Guard implements Gate {
 
   /** Reports the health of this node's files to its peers. Clearing the corruption cancels any repair request. */
   reportFileHealth(corruption: string | null, isUnreadable: boolean): void {
-    if (corruption === this.#health.damage && isUnreadable === this.#health.isUnreadable) return;
-    this.#health.damage = corruption;
+    if (corruption === this.#health.corruption && isUnreadable === this.#health.isUnreadable)
+      return;
+    this.#health.corruption = corruption;
     this.#health.isUnreadable = isUnreadable;
     if (corruption === null) this.#health.onApproval = null;
     this.#reconcile();
@@ -255,8 +256,8 @@ export class Guard implements Gate {
 
   /** Describes the corruption that this node or another member has reported, or returns null. */
   corruptionOf(node: string): string | null {
-    const { damage, peerCorruption } = this.#health;
-    return node === this.#options.node ? damage : (peerCorruption.get(node) ?? null);
+    const { corruption, peerCorruption } = this.#health;
+    return node === this.#options.node ? corruption : (peerCorruption.get(node) ?? null);
   }
 
   /** Requests approval to quarantine this node's corrupt files. The node keeps voting in the meantime. */

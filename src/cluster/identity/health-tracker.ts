@@ -19,7 +19,7 @@ export class HealthTracker {
   readonly #checks = new Map<string, { isOver: boolean }>();
   /** The corruption that each member last reported. The member may have stopped since. */
   readonly peerCorruption: Map<string, string> = new Map();
-  damage: string | null = null;
+  corruption: string | null = null;
   isUnreadable = false;
   /** The callback for the approval of this node's repair request; null if no request is pending. */
   onApproval: ((approval: RepairApproval) => void) | null = null;
@@ -38,13 +38,13 @@ export class HealthTracker {
     for (const peer of this.peerCorruption.keys()) {
       if (!bindingOf(cluster, peer)?.directory) this.peerCorruption.delete(peer);
     }
-    const { damage, onApproval } = this;
+    const { corruption, onApproval } = this;
     const isIntact =
-      core !== null && damage === null && tracker.admissionStatus(core).kind === 'admitted';
+      core !== null && corruption === null && tracker.admissionStatus(core).kind === 'admitted';
     this.#checkFor(isIntact ? repairRequestsIn(handshakes, core) : []);
-    if (damage === null || cluster === null || !isApproved(handshakes, tracker.run)) return;
+    if (corruption === null || cluster === null || !isApproved(handshakes, tracker.run)) return;
     this.onApproval = null;
-    onApproval?.({ damage, cluster });
+    onApproval?.({ corruption, cluster });
   }
 
   /** Starts a file check for each new repair request, and drops the checks of requests that have ended. */
@@ -79,7 +79,7 @@ export class HealthTracker {
       core?.role.kind === 'leader' &&
       hasQuorum(membershipOf(core), (voter) => voter === core.id || hasChecked(voter, run));
     return {
-      damage: this.damage && truncateDescription(this.damage),
+      damage: this.corruption && truncateDescription(this.corruption),
       isUnreadable: this.isUnreadable,
       voters: core !== null && this.peerCorruption.size > 0 ? membershipOf(core).voters : [],
       isPetitioning: this.onApproval !== null,

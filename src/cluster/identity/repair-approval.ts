@@ -16,7 +16,7 @@ import type { ClusterRecord } from './record.ts';
 /** The cluster's permission for a corrupt node to quarantine its files. */
 export interface RepairApproval {
   /** A description of the corruption. */
-  readonly damage: string;
+  readonly corruption: string;
   /**
    * The cluster record for the node's new directory. It prevents the empty node from bootstrapping a new cluster or
    * joining a different one.

@@ -49,7 +49,7 @@ export interface RepairRequestOptions {
   readonly name: string;
   readonly survivingIdentity: SurvivingIdentity;
   /** A description of the corruption. */
-  readonly damage: string;
+  readonly corruption: string;
   /** If false, the node does not request repair, and only notifies its peers so that they report the corruption. */
   readonly requestsRepair: boolean;
   readonly network: Network;
@@ -89,7 +89,7 @@ export class RepairRequest implements Gate {
     this.#options = options;
     const { node, survivingIdentity, run, requestsRepair } = options;
     const { identity, cluster } = survivingIdentity;
-    const damage = truncateDescription(options.damage);
+    const corruption = truncateDescription(options.corruption);
     this.#handshake = {
       run,
       version: 1,
@@ -99,11 +99,11 @@ export class RepairRequest implements Gate {
       cluster,
       proposal: null,
       pledge: null,
-      loss: damage,
+      loss: corruption,
       mayRejoin: true,
       rejoinsAs: null,
       formerRoles: null,
-      damage,
+      damage: corruption,
       isUnreadable: false,
       voters: [],
       isPetitioning: requestsRepair,
@@ -155,7 +155,7 @@ export class RepairRequest implements Gate {
 
   /** @throws Error saying why the peer is refused */
   #onHandshake(checkpoint: GuardCheckpoint, handshake: Handshake | null): void {
-    const { node, damage, run } = this.#options;
+    const { node, corruption, run } = this.#options;
     const { peer, connection } = checkpoint;
     const refusal = clusterMismatch({ node, ...this.#handshake }, peer, handshake);
     if (refusal !== null) throw new Error(refusal);
@@ -166,7 +166,7 @@ export class RepairRequest implements Gate {
     const cluster = this.#ownCluster(handshake?.cluster ?? null);
     if (cluster !== null && handshake?.voters.length) this.voters = handshake.voters;
     if (cluster !== null && isApproved(new Map([[peer, handshake]]), run))
-      this.#end({ damage, cluster });
+      this.#end({ corruption, cluster });
   }
 
   /**

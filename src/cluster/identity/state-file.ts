@@ -2,7 +2,7 @@
 
 import type { Disk } from '../../persistence/disk/disk.ts';
 import { crc32c } from '../../persistence/integrity/crc32c.ts';
-import type { ScrubStep } from '../../persistence/integrity/file-damage.ts';
+import type { ScrubStep } from '../../persistence/integrity/file-corruption.ts';
 import { compareFile, replaceSmallFile } from '../../persistence/integrity/small-file.ts';
 import type { Corruption } from '../../persistence/log/log-reading.ts';
 import { readRequiredFile, StoreRefusal } from '../../persistence/refusal.ts';

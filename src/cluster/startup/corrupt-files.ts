@@ -75,7 +75,10 @@ export class CorruptFiles {
    * @param paths the files or folders to move. store.json must come first, so that a partly moved log is never mistaken
    * for a complete one
    */
-  async quarantine(paths: readonly string[], { damage, cluster }: RepairApproval): Promise<string> {
+  async quarantine(
+    paths: readonly string[],
+    { corruption, cluster }: RepairApproval,
+  ): Promise<string> {
     const last = (await this.#listQuarantineFolders()).at(-1);
     const time = new Date(this.#folders.timeOfDayMs()).toISOString().replace(/:|\.\d+/g, '');
     const name = last?.isFinished === false ? last.name : `${(last?.number ?? 0) + 1}-${time}`;
@@ -88,7 +91,11 @@ export class CorruptFiles {
       isRejoining: true,
     });
     for (const path of paths) await this.#moveToQuarantine(path, name);
-    await writeAndClose(this.#folders.disk(folder), descriptionFile, Buffer.from(`${damage}\n`));
+    await writeAndClose(
+      this.#folders.disk(folder),
+      descriptionFile,
+      Buffer.from(`${corruption}\n`),
+    );
     await this.#folders.disk(folder).syncNames();
     return folder;
   }

@@ -14,8 +14,8 @@ import { type ReadError, readErrorOf } from '../../persistence/disk/read-error.t
 import {
   corruptionOf,
   corruptionText,
-  type FileDamage,
-} from '../../persistence/integrity/file-damage.ts';
+  type FileCorruption,
+} from '../../persistence/integrity/file-corruption.ts';
 import type { Cancel, Replica } from '../../replica/index.ts';
 import type { Guard, RepairApproval } from '../identity/index.ts';
 import type { CorruptFiles } from './corrupt-files.ts';
@@ -25,7 +25,7 @@ import { type FileCheck, Scrubber, type ScrubOptions } from './scrubber.ts';
 import { whenReadable } from './when-readable.ts';
 
 export interface FileMonitorOptions
-  extends Omit<ScrubOptions, 'onDamage'>,
+  extends Omit<ScrubOptions, 'onCorruption'>,
     Pick<RepairConditions, 'isSupported' | 'mayRejoin'> {
   readonly diskOf: (folder: string) => Disk;
   readonly files: Pick<CorruptFiles, 'mayRepair' | 'deleteAllExcept'>;
@@ -42,7 +42,7 @@ export interface MonitoredNode {
   /** Called on each periodic file health check, before the node transfers leadership or requests a repair. */
   readonly onPoll: () => void;
   /** Returns corruption that checksums cannot detect. */
-  readonly otherCorruption?: () => FileDamage | null;
+  readonly otherCorruption?: () => FileCorruption | null;
 }
 
 const pollIntervalMs = 1000;
@@ -53,7 +53,7 @@ export class FileMonitor {
   readonly #options: FileMonitorOptions;
   #node: MonitoredNode | null = null;
   /** The first corruption found since the last scrub in which all files were intact, or null. */
-  #corruption: FileDamage | null = null;
+  #corruption: FileCorruption | null = null;
   /** When corruption was last seen; null if it never was. */
   #corruptionSeenMs: number | null = null;
   #mayRepair: boolean | null = null;
@@ -67,7 +67,7 @@ export class FileMonitor {
     this.#options = options;
     this.scrub = new Scrubber({
       ...options,
-      onDamage: (corruption) => this.reportCorruption(corruption),
+      onCorruption: (corruption) => this.reportCorruption(corruption),
       onFailure: (error) => this.reportFailure(error),
       onIntact: (beganMs) => {
         if (this.#corruptionSeenMs !== null && this.#corruptionSeenMs < beganMs)
@@ -96,7 +96,7 @@ export class FileMonitor {
     await this.#cleanup;
   }
 
-  reportCorruption(corruption: FileDamage): void {
+  reportCorruption(corruption: FileCorruption): void {
     this.#corruptionSeenMs = this.#options.clock.now();
     if (this.#corruption !== null) return;
     this.#corruption = corruption;
@@ -117,13 +117,13 @@ export class FileMonitor {
     this.#publishState();
   }
 
-  get damaged(): CorruptionStatus | null {
-    const damage = this.#corruption ?? this.#node?.otherCorruption?.();
-    if (!damage || this.#node === null) return null;
+  get corruptionStatus(): CorruptionStatus | null {
+    const corruption = this.#corruption ?? this.#node?.otherCorruption?.();
+    if (!corruption || this.#node === null) return null;
     const { guard, replica } = this.#node;
     const { clock, isSupported, mayRejoin } = this.#options;
     const { id, membership } = replica.status();
-    const repairability = repairabilityOf(damage, {
+    const repairability = repairabilityOf(corruption, {
       node: id,
       voters: membership.voters,
       isSupported: isSupported && guard.isRunning,
@@ -131,10 +131,10 @@ export class FileMonitor {
       mayRejoin,
       mayRepair: this.#mayRepair ?? true,
     });
-    if (this.#repairRequestedMs === null) return { damage, repairability, repairRequest: null };
+    if (this.#repairRequestedMs === null) return { corruption, repairability, repairRequest: null };
     const waitedMs = clock.now() - this.#repairRequestedMs;
     return {
-      damage,
+      corruption,
       repairability,
       repairRequest: { reason: guard.pendingApprovalReason, waitedMs },
     };
@@ -144,7 +144,7 @@ export class FileMonitor {
   stepAfter(cause: unknown): LifeCycleStep {
     const failure = readErrorOf(cause);
     if (failure !== null) return { kind: 'reread', failure };
-    if (this.#corruption !== null) return { kind: 'requestRepair', damage: this.#corruption };
+    if (this.#corruption !== null) return { kind: 'requestRepair', corruption: this.#corruption };
     if (isDiskFull(cause)) return { kind: 'awaitSpace', error: cause };
     // If an SSTable merge hits corruption, the storage engine reports it only at the next write. A scrub may have found
     // all files intact in the meantime, and in that case a restart is enough.
@@ -165,20 +165,23 @@ export class FileMonitor {
   }
 
   #updateGuard(guard: Guard): void {
-    const { damaged } = this;
-    guard.reportFileHealth(damaged && corruptionText(damaged.damage), this.unreadable !== null);
-    if (damaged === null) this.#repairRequestedMs = null;
+    const { corruptionStatus } = this;
+    guard.reportFileHealth(
+      corruptionStatus && corruptionText(corruptionStatus.corruption),
+      this.unreadable !== null,
+    );
+    if (corruptionStatus === null) this.#repairRequestedMs = null;
   }
 
   async #poll({ guard, replica, onPoll }: MonitoredNode): Promise<void> {
     const { clock, files, onApproval, onCleanedUp } = this.#options;
-    if (this.#mayRepair === null || this.damaged !== null)
+    if (this.#mayRepair === null || this.corruptionStatus !== null)
       this.#mayRepair = await files.mayRepair();
     if (this.#isStopped) return;
     this.#updateGuard(guard);
     onPoll();
-    const { damaged } = this;
-    if (damaged === null) {
+    const { corruptionStatus } = this;
+    if (corruptionStatus === null) {
       if (guard.admissionStatus.kind !== 'admitted') return;
       // Delete old quarantined files, but try only once per run. A failed deletion is retried after the next startup.
       this.#cleanup ??= files.deleteAllExcept(1).then(
@@ -189,7 +192,7 @@ export class FileMonitor {
     }
     const [successor] = guard.transferTargets;
     if (successor !== undefined) void replica.transferLeadership(successor);
-    if (damaged.repairability !== 'heals' || this.#repairRequestedMs !== null) return;
+    if (corruptionStatus.repairability !== 'heals' || this.#repairRequestedMs !== null) return;
     this.#repairRequestedMs = clock.now();
     guard.requestRepair(onApproval);
   }

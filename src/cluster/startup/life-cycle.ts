@@ -5,7 +5,7 @@
  *     │     └───────┤
  *     │             ├─ a read fails ─────────▶ wait until the file can be read ─┐
  *     │             ├─ the disk is full ─────▶ wait for a second ───────────────┤
- *     │             ├─ too damaged to run ───▶ request repair ─ not approved ───┤
+ *     │             ├─ too corrupt to run ───▶ request repair ─ not approved ───┤
  *     │             │                             ▼                             │
  *     │             └─ repair is approved ───▶ quarantine the files ────────────┤
  *     └─────────────────────────────────────────────────────────────────────────┘
@@ -19,8 +19,8 @@ import { ReadError, readErrorOf } from '../../persistence/disk/read-error.ts';
 import {
   corruptionOf,
   corruptionText,
-  type FileDamage,
-} from '../../persistence/integrity/file-damage.ts';
+  type FileCorruption,
+} from '../../persistence/integrity/file-corruption.ts';
 import type { Cancel, Clock } from '../../replica/index.ts';
 import { type RepairApproval, RepairRequest, type SurvivingIdentity } from '../identity/index.ts';
 import type { Network } from '../transport/index.ts';
@@ -37,7 +37,11 @@ export type LifeCycleStep =
   | { readonly kind: 'reread'; readonly failure: ReadError }
   | { readonly kind: 'awaitSpace'; readonly error: unknown }
   /** Asks the peers to approve repairing this node. `error` is set if the corruption made startup fail. */
-  | { readonly kind: 'requestRepair'; readonly damage: FileDamage; readonly error?: unknown }
+  | {
+      readonly kind: 'requestRepair';
+      readonly corruption: FileCorruption;
+      readonly error?: unknown;
+    }
   | { readonly kind: 'setAside'; readonly approval: RepairApproval }
   | { readonly kind: 'stop' };
 
@@ -74,7 +78,7 @@ export interface LifeCycleOptions {
   readonly onNoSpace?: (error: unknown) => 'wait' | 'fail';
   /** Creates the error, including recovery advice, for a corrupt node that cannot repair itself. */
   readonly createUnrepairableError: (
-    corruption: FileDamage,
+    corruption: FileCorruption,
     repairability: Repairability,
     error: unknown,
   ) => Error;
@@ -128,7 +132,7 @@ export class LifeCycle {
         if (onNoSpace?.(step.error) !== 'wait') throw step.error;
         return await this.#wait((done) => clock.after(fullDiskRetryMs, done));
       case 'requestRepair':
-        return await this.#requestRepair(step.damage, step.error);
+        return await this.#requestRepair(step.corruption, step.error);
       case 'setAside':
         await quarantine(step.approval);
         return start;
@@ -147,8 +151,9 @@ export class LifeCycle {
   }
 
   #stepAfter(error: unknown, failed: LifeCycleStep['kind']): LifeCycleStep {
-    const damage = corruptionOf(error);
-    if (damage !== null && failed === 'start') return { kind: 'requestRepair', damage, error };
+    const corruption = corruptionOf(error);
+    if (corruption !== null && failed === 'start')
+      return { kind: 'requestRepair', corruption, error };
     if (isDiskFull(error) && failed !== 'awaitSpace') return { kind: 'awaitSpace', error };
     const failure = readErrorOf(error);
     // Wait for the file only if the node has run before. On the first start, fail, because the caller is waiting.
@@ -158,26 +163,30 @@ export class LifeCycle {
     return { kind: 'reread', failure: new ReadError(this.#unreadable, error as Error) };
   }
 
-  async #requestRepair(damage: FileDamage, error: unknown): Promise<LifeCycleStep> {
+  async #requestRepair(corruption: FileCorruption, error: unknown): Promise<LifeCycleStep> {
     const { repairRequester, onCorrupt, createUnrepairableError } = this.#options;
     let requester = await repairRequester();
     if (requester === null) throw error;
-    if (repairabilityOf(damage, requester) !== 'heals') {
+    if (repairabilityOf(corruption, requester) !== 'heals') {
       // Notify the peers, so that they can report the corruption. Their response also has a more reliable list of
       // voters than this node has.
-      const response = await this.#contactPeers(requester, damage, false).catch(() => null);
+      const response = await this.#contactPeers(requester, corruption, false).catch(() => null);
       requester = { ...requester, voters: response?.voters ?? requester.voters };
     }
-    const repairability = repairabilityOf(damage, requester);
-    if (repairability !== 'heals') throw createUnrepairableError(damage, repairability, error);
-    onCorrupt({ damage, repairability, repairRequest: null });
+    const repairability = repairabilityOf(corruption, requester);
+    if (repairability !== 'heals') throw createUnrepairableError(corruption, repairability, error);
+    onCorrupt({ corruption, repairability, repairRequest: null });
     await this.#options.onRepairRequest?.();
-    const approval = (await this.#contactPeers(requester, damage, true))?.approval;
+    const approval = (await this.#contactPeers(requester, corruption, true))?.approval;
     return approval ? { kind: 'setAside', approval } : start;
   }
 
   /** Reports the corruption to the peers, and optionally requests a repair. Null if no peer can be contacted. */
-  async #contactPeers(requester: RepairRequester, damage: FileDamage, requestsRepair: boolean) {
+  async #contactPeers(
+    requester: RepairRequester,
+    corruption: FileCorruption,
+    requestsRepair: boolean,
+  ) {
     const { clock, onCorrupt } = this.#options;
     const hasOthers = requester.voters.some((voter) => voter !== requester.node);
     const network =
@@ -186,17 +195,17 @@ export class LifeCycle {
     const sinceMs = clock.now();
     const repairRequest: RepairRequest = new RepairRequest({
       ...requester,
-      damage: corruptionText(damage),
+      corruption: corruptionText(corruption),
       requestsRepair,
       network,
       clock,
       onWaiting(reason) {
-        const repairability = repairabilityOf(damage, {
+        const repairability = repairabilityOf(corruption, {
           ...requester,
           voters: repairRequest.voters ?? requester.voters,
         });
         onCorrupt({
-          damage,
+          corruption,
           repairability,
           repairRequest: { reason, waitedMs: clock.now() - sinceMs },
         });

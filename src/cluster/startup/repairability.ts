@@ -1,7 +1,7 @@
 /** Determines whether a node with corrupt files can heal itself, and if not, why. */
 
 import { basename } from 'node:path';
-import type { FileDamage } from '../../persistence/integrity/file-damage.ts';
+import type { FileCorruption } from '../../persistence/integrity/file-corruption.ts';
 import { stateFile } from '../identity/index.ts';
 
 export type Repairability =
@@ -31,14 +31,14 @@ export interface RepairConditions {
 }
 
 export interface CorruptionStatus {
-  readonly damage: FileDamage;
+  readonly corruption: FileCorruption;
   readonly repairability: Repairability;
   /** The pending repair request, or null. `reason` describes the state of each peer. */
   readonly repairRequest: { readonly reason: string; readonly waitedMs: number } | null;
 }
 
 export function repairabilityOf(
-  { where }: FileDamage,
+  { where }: FileCorruption,
   conditions: RepairConditions,
 ): Repairability {
   const { node, voters, isSupported, isIdentified, mayRejoin, mayRepair } = conditions;

@@ -6,9 +6,9 @@
 import { type BackgroundIo, backgroundIo } from '../../common/background-io.ts';
 import {
   corruptionOf,
-  type FileDamage,
+  type FileCorruption,
   type ScrubStep,
-} from '../../persistence/integrity/file-damage.ts';
+} from '../../persistence/integrity/file-corruption.ts';
 import type { Clock } from '../../replica/index.ts';
 
 export interface ScrubPace {
@@ -35,9 +35,9 @@ export interface ScrubOptions {
   readonly budget?: BackgroundIo;
   readonly pace?: ScrubPace;
   /** Called whenever a scrub finds corruption. */
-  readonly onDamage: (corruption: FileDamage) => void;
+  readonly onCorruption: (corruption: FileCorruption) => void;
   /** Called when the scrub has repaired a corrupt file by rewriting it from memory. */
-  readonly onRepaired: (corruption: FileDamage) => void;
+  readonly onRepaired: (corruption: FileCorruption) => void;
   /** Called when a scrub has found all files intact, with the time at which that scrub began. */
   readonly onIntact?: (beganMs: number) => void;
   /** Called when a scrub fails for a reason other than corruption, such as an I/O error. */
@@ -142,7 +142,7 @@ export class Scrubber {
 
   /** Runs one scrub. Returns true if it was conclusive, that is, it verified all files or found corruption. */
   async #pass(checks: readonly FileCheck[], isUnthrottled: boolean): Promise<boolean> {
-    const { clock, budget = backgroundIo, onDamage, onRepaired, onFailure } = this.#options;
+    const { clock, budget = backgroundIo, onCorruption, onRepaired, onFailure } = this.#options;
     const { scrubStepBytes } = this.#pace;
     const isOver = (): boolean => this.#isStopped || (!isUnthrottled && this.#waiters.length > 0);
     const beganMs = clock.now();
@@ -170,7 +170,7 @@ export class Scrubber {
       if (this.#isStopped) return false;
       const corruption = corruptionOf(error);
       if (corruption === null) onFailure(error);
-      else onDamage(corruption);
+      else onCorruption(corruption);
       return corruption !== null;
     }
   }

@@ -146,9 +146,9 @@ export async function connect<Command, Result>(
       id: asNodeId(id),
       nodes,
       clock,
-      life: incarnation,
+      incarnation,
       onLost: lost,
-      patienceMs: (peer) => measures(peer)?.patienceMs ?? 0,
+      responseTimeoutMs: (peer) => measures(peer)?.responseTimeoutMs ?? 0,
       ...wiring,
     });
   }

@@ -49,7 +49,7 @@ export class Lanes {
 
   /** Returns the lane for a packet, or null if the packet should be dropped and left to retransmission. */
   choose(to: string, packet: Packet<TypedFields>, bytes: number): Lane | null {
-    if (packet.kind === 'survey') return 'main';
+    if (packet.kind === 'probe') return 'main';
     const { type } = packet.payload;
     const isLong = bytes > largeMessageBytes;
     const lane = bulkTypes.has(type) || (type === 'forwardResponse' && isLong) ? 'bulk' : 'main';
@@ -83,8 +83,8 @@ export class Lanes {
     const first = measures(next);
     // A network without link measurements has no connection setup, so there is no direct link to wait for.
     if (first === null) return false;
-    const directMs = measures(receiver)?.patienceMs ?? unmeasuredTimeoutMs;
-    const waitMs = timeoutsToConnect * Math.max(first.patienceMs, directMs);
+    const directMs = measures(receiver)?.responseTimeoutMs ?? unmeasuredTimeoutMs;
+    const waitMs = timeoutsToConnect * Math.max(first.responseTimeoutMs, directMs);
     return clock.now() - sinceMs < Math.max(minConnectWaitMs, waitMs);
   }
 }

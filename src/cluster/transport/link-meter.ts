@@ -192,7 +192,7 @@ export class LinkMeter {
     const { bytes, ms } = this.#transferred;
     return {
       roundTripMs,
-      patienceMs: this.#timeoutMs,
+      responseTimeoutMs: this.#timeoutMs,
       waitingBytes: this.#lanes.bulk.waitingBytes,
       backlogMs: this.#backlogMs,
       bytesPerSecond: ms === 0 ? null : (1000 * bytes) / ms,

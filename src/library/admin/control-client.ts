@@ -24,7 +24,7 @@ export interface ControlClientOptions {
   readonly id: string;
   readonly clock: Clock;
   /** This node's incarnation ID: see `Attempt`. */
-  readonly life: number;
+  readonly incarnation: number;
   /** The timeout for finding a leader, and for each response from it. */
   readonly timeoutMs: () => number;
   /** The retransmission timeout of the link to a node, in milliseconds. */
@@ -133,7 +133,7 @@ export class ControlClient {
   }
 
   #sendIfDue(request: ControlRequest, attempt: RemoteAttempt): void {
-    const { clock, life, retransmitTimeoutMs, send } = this.#options;
+    const { clock, incarnation, retransmitTimeoutMs, send } = this.#options;
     const { number, leader, term, resendAtMs } = attempt;
     if (clock.now() < resendAtMs) return;
     attempt.resendAtMs = clock.now() + retransmitTimeoutMs(leader);
@@ -141,7 +141,7 @@ export class ControlClient {
       attempt === null || attempt === 'here' ? [] : [attempt.number],
     );
     const oldest = Math.min(...numbers);
-    send(leader, { kind: 'ask', life, number, oldest, term, request });
+    send(leader, { kind: 'ask', incarnation, number, oldest, term, request });
   }
 
   #onAttemptEnded(pending: PendingRequest, failure: Failure | null): void {
@@ -161,9 +161,9 @@ export class ControlClient {
 function matchesAttempt(
   at: PendingRequest['attempt'],
   from: string,
-  { life, number }: Attempt,
-  local: Pick<Attempt, 'life'>,
+  { incarnation, number }: Attempt,
+  local: Pick<Attempt, 'incarnation'>,
 ): boolean {
   if (at === null || at === 'here') return false;
-  return at.leader === from && at.number === number && life === local.life;
+  return at.leader === from && at.number === number && incarnation === local.incarnation;
 }

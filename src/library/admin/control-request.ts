@@ -18,7 +18,7 @@ export type ControlRequest =
 /** Identifies an attempt to execute a request on one leader. */
 export interface Attempt {
   /** The incarnation ID of the requesting node, which changes at each start. */
-  readonly life: number;
+  readonly incarnation: number;
   /** The sequence number of the attempt within that incarnation. */
   readonly number: number;
 }
@@ -39,15 +39,16 @@ export type ControlMessage =
   | ({ readonly kind: 'working' } & Attempt)
   | ({ readonly kind: 'ended'; readonly failure: Failure | null } & Attempt);
 
-export function encodeControl(message: ControlMessage): Uint8Array {
-  return Buffer.from(JSON.stringify(message));
+/** On the wire, the key of `incarnation` is `life`. */
+export function encodeControl({ incarnation, ...fields }: ControlMessage): Uint8Array {
+  return Buffer.from(JSON.stringify({ life: incarnation, ...fields }));
 }
 
 /** @throws Error when the message is not valid */
 export function parseControl(bytes: Uint8Array): ControlMessage {
   const text = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength).toString();
   const fields = object(JSON.parse(text), 'a control message');
-  const attempt = { life: count(fields, 'life'), number: count(fields, 'number') };
+  const attempt = { incarnation: count(fields, 'life'), number: count(fields, 'number') };
   const { kind } = fields;
   if (kind === 'working') return { kind, ...attempt };
   if (kind === 'ended') {

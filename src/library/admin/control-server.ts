@@ -37,7 +37,7 @@ export class ControlServer {
 
   receive(from: string, message: RequestMessage): void {
     const { number } = message;
-    const requester = this.#requesterOf(`${message.life} ${from}`);
+    const requester = this.#requesterOf(`${message.incarnation} ${from}`);
     requester.oldest = Math.max(requester.oldest, message.oldest);
     for (const known of requester.outcomes.keys()) {
       if (known < requester.oldest) requester.outcomes.delete(known);
@@ -71,8 +71,12 @@ export class ControlServer {
     return failed('leadershipLost', true, what);
   }
 
-  #reply(to: string, { life, number }: RequestMessage, outcome: Failure | null | 'working'): void {
-    const attempt = { life, number };
+  #reply(
+    to: string,
+    { incarnation, number }: RequestMessage,
+    outcome: Failure | null | 'working',
+  ): void {
+    const attempt = { incarnation, number };
     this.#options.send(
       to,
       outcome === 'working'

@@ -20,7 +20,7 @@ import { LeaderControls, type LeaderControlsOptions } from './leader-controls.ts
 export interface ControlsOptions extends LeaderControlsOptions {
   readonly clock: Clock;
   /** The node's incarnation ID, which changes at each start. */
-  readonly life: number;
+  readonly incarnation: number;
   readonly reaches: (node: string) => boolean;
   /** Sends a control message to another node. Delivery is not guaranteed. */
   readonly sendBytes: (to: string, bytes: Uint8Array) => void;
@@ -49,7 +49,7 @@ export class Controls {
       ...options,
       ...shared,
       timeoutMs: () => timeLimits(options.timeoutMs, replica).timeoutMs,
-      retransmitTimeoutMs: (node) => replica.measures(asNodeId(node))?.patienceMs ?? 0,
+      retransmitTimeoutMs: (node) => replica.measures(asNodeId(node))?.responseTimeoutMs ?? 0,
     });
     this.#server = new ControlServer(shared);
   }

@@ -21,7 +21,7 @@ export interface LeaderControlsOptions {
   readonly id: string;
   readonly replica: Pick<
     Replica<never, never, never>,
-    'status' | 'measures' | 'patienceMs' | 'transferLeadership'
+    'status' | 'measures' | 'responseTimeoutMs' | 'transferLeadership'
   >;
   readonly changeMembership: (
     voters: readonly NodeId[],

@@ -13,7 +13,7 @@ import { messageOf } from '../../common/message-of.ts';
 import type { MachineFiles } from '../../machine/machine.ts';
 import { type Identity, identityFile, readIdentity } from '../../persistence/identity.ts';
 import { type Disk, StoreRefusal } from '../../persistence/index.ts';
-import { corruptionOf } from '../../persistence/integrity/file-damage.ts';
+import { corruptionOf } from '../../persistence/integrity/file-corruption.ts';
 import type { Replay } from '../../persistence/log/replay.ts';
 import { SnapshotReader } from '../../persistence/snapshots/snapshot-file.ts';
 import { readStore, refusalOf } from '../../persistence/store-reading.ts';
@@ -147,7 +147,7 @@ async function readSurvivor(
     throw new Error(`directory is in use by process ${holder}. Stop that node first`);
   const identity = await readIdentity(disk);
   const readResult = await readStore(disk, identity, loggedCommandFormat);
-  if (readResult.kind === 'damaged') throw refusalOf(readResult.damage, disk);
+  if (readResult.kind === 'damaged') throw refusalOf(readResult.corruption, disk);
   return { identity, replay: readResult.replay };
 }
 

@@ -22,7 +22,7 @@ const graceTimeouts = 2;
 
 type AnyReplica<Query> = Pick<
   Replica<Text, QueryRequest<Query>, Text>,
-  'status' | 'submit' | 'hasCaughtUp' | 'patienceMs' | 'transferLeadership' | 'snapshotSoon'
+  'status' | 'submit' | 'hasCaughtUp' | 'responseTimeoutMs' | 'transferLeadership' | 'snapshotSoon'
 >;
 
 export interface MaintenanceOptions<Query> {
@@ -142,7 +142,7 @@ export class Maintenance<Query> {
 
   #onCaughtUp(replica: AnyReplica<Query>): void {
     const { machine, checks, clock } = this.#options;
-    this.#graceEndMs = clock.now() + graceTimeouts * replica.patienceMs();
+    this.#graceEndMs = clock.now() + graceTimeouts * replica.responseTimeoutMs();
     // A snapshot keeps a later program from replaying the log from another initial state. It would also make a wrong
     // replay permanent, so the state must not contradict the hashes in the log.
     const logged = [...(machine.registry.comparison?.states.values() ?? [])];

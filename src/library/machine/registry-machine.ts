@@ -43,8 +43,8 @@ export interface RegistryMachineOptions<Query> {
   readonly version: number;
   readonly initialState: InitialState;
   readonly checks: MachineChecks;
-  /** The owner's `life` in the sessions of this incarnation. The replay ends when it opens one. */
-  readonly life?: number;
+  /** The node's incarnation number. The replay ends when this incarnation opens a session. */
+  readonly incarnation?: number;
   /** Called after an internal command is applied, because this node may have to respond to it. */
   readonly onInternalCommand?: () => void;
 }
@@ -150,7 +150,7 @@ export class RegistryMachine<Query>
     this.#checkVersion(versionIn(command), 'commands');
     this.isApplying = true;
     const index = this.appliedIndex;
-    const { id, life, machine, checks } = this.#options;
+    const { id, incarnation, machine, checks } = this.#options;
     const internal = internalCommandIn(command);
     if (this.#isUninitialized && command.kind === 'command' && internal === null) {
       // The first client command has arrived before a majority agreed on the initial state. Fall back to the state that
@@ -164,7 +164,11 @@ export class RegistryMachine<Query>
       if (result.kind === 'applied') checks.recordResult(result.result, index);
     } else if (!this.#registry.isNew) checks.states.onNodeRestart();
     this.isApplying = false;
-    if (command.kind === 'openSession' && command.owner.node === id && command.owner.life === life)
+    if (
+      command.kind === 'openSession' &&
+      command.owner.node === id &&
+      command.owner.life === incarnation
+    )
       this.endReplay();
     return result;
   }

@@ -65,7 +65,7 @@ export async function startNodeOn<Command, Query, Result, Snapshot>(
   const reports = new CorruptionReporter(path ?? '', (event) => observer.onDamage?.(event));
   const instruments = createInstruments(options.metrics, clock, {
     hasDirectory: path !== null,
-    isDamaged: () => reports.current !== null && reports.current.kind !== 'unreadable',
+    isCorrupt: () => reports.current !== null && reports.current.kind !== 'unreadable',
     readiness: () => supervisor.readiness,
   });
   const directory =
@@ -106,11 +106,11 @@ export async function startNodeOn<Command, Query, Result, Snapshot>(
   admin = createAdminServices(host, options, supervisor, clock, seed);
   return new RaftNode<Command, Query, Result>(id, {
     ...admin,
-    life: supervisor,
+    lifecycle: supervisor,
     formats,
     answer: (query) => machine.queryLocal(query),
     warnings: () => warnings.messages,
-    damage: () => reports.current,
+    corruption: () => reports.current,
     timeoutMs: options.timeoutMs,
     maxCommandBytes: options.maxCommandBytes ?? defaultMaxCommandBytes,
   });
@@ -151,7 +151,7 @@ function createAdminServices<Query>(
       replica,
       clock,
       timeoutMs,
-      life: randomIncarnation(createRandom(seed)),
+      incarnation: randomIncarnation(createRandom(seed)),
       isStopped: () => ending.hasBegun,
       haltReason: () => ending.reason,
       changeMembership: (...change) =>

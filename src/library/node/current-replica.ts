@@ -142,8 +142,8 @@ export class CurrentReplica<Query> {
     return haltReason === null ? `${id} is repairing its data` : `${id} has stopped: ${haltReason}`;
   }
 
-  patienceMs(): number {
-    return this.#replica?.patienceMs() ?? 0;
+  responseTimeoutMs(): number {
+    return this.#replica?.responseTimeoutMs() ?? 0;
   }
 
   measures(node: NodeId): LinkMeasures | null {

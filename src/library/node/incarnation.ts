@@ -129,7 +129,7 @@ export class Incarnation<Query> {
       version,
       initialState,
       checks,
-      life: randomIncarnation(createRandom(seed)),
+      incarnation: randomIncarnation(createRandom(seed)),
       onInternalCommand,
     });
     const snapshots = new SnapshotGate({

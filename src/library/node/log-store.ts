@@ -4,7 +4,7 @@ import { messageOf } from '../../common/message-of.ts';
 import { isError } from '../../common/realm.ts';
 import {
   type Disk,
-  type FileDamage,
+  type FileCorruption,
   FileStore,
   type LogStore,
   MemoryStore,
@@ -29,7 +29,7 @@ export function createLogStore(
   options: CommonOptions,
   disk: Disk | undefined,
   wal: Instruments['wal'],
-  onDamage: (corruption: FileDamage) => void,
+  onDamage: (corruption: FileCorruption) => void,
 ): ClosableLogStore {
   const { id, storage, observer } = options;
   if (storage !== 'memory' && 'store' in storage) return storage.store;

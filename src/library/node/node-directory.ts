@@ -71,7 +71,7 @@ export class NodeDirectory {
       for (const disk of disks) await disk.acquire();
       return await this.corruptFiles.quarantine(await this.#paths(), approval);
     } catch (error) {
-      const what = `${approval.damage}. The files cannot be quarantined: ${messageOf(error)}`;
+      const what = `${approval.corruption}. The files cannot be quarantined: ${messageOf(error)}`;
       throw new Error(what, { cause: error });
     } finally {
       for (const disk of disks) await disk.release();

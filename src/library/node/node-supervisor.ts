@@ -9,7 +9,7 @@ import { messageOf } from '../../common/message-of.ts';
 import { isError } from '../../common/realm.ts';
 import { Shutdown } from '../../common/shutdown.ts';
 import { nodeHealth } from '../../observe/instruments/health.ts';
-import { corruptionOf } from '../../persistence/integrity/file-damage.ts';
+import { corruptionOf } from '../../persistence/integrity/file-corruption.ts';
 import { asNodeId, membershipOf, Raft, type RoleChange } from '../../raft/index.ts';
 import { joinObservers, type Observer } from '../../replica/index.ts';
 import { isRestoredTerm } from '../backup/starting-state.ts';
@@ -81,12 +81,12 @@ export class NodeSupervisor<Query> {
         if (directory !== null) reports.quarantined(await directory.quarantine(approval));
       },
       onCorrupt: (corrupt) => {
-        reports.damaged(corrupt);
+        reports.corrupt(corrupt);
         if (corrupt.repairRequest !== null) this.#onStarted();
       },
       onUnreadable: (failure) => reports.unreadable(failure),
-      createUnrepairableError(damage, repairability, error) {
-        const description = reports.damaged({ damage, repairability, repairRequest: null });
+      createUnrepairableError(corruption, repairability, error) {
+        const description = reports.corrupt({ corruption, repairability, repairRequest: null });
         if (!isError(error)) return new Error(description);
         const verify = `\`raftwright wal verify ${directory?.disk.path}\` shows which data is still readable`;
         return withMessage(error, `${description}. Nothing was changed, and ${verify}`);
@@ -292,16 +292,17 @@ export class NodeSupervisor<Query> {
     if (isReplaying && registry.isApplying && initialState.retriesWithoutRecord(reason))
       return this.#retire({ kind: 'start' });
     if (!directory || !monitor || !this.replica.replica) return this.#halt(reason);
-    const { damaged } = monitor;
+    const { corruptionStatus } = monitor;
     const next = monitor.stepAfter(cause);
     // Retry a failed read only for a file in the node's own directories. The node cannot reopen other files that the
     // state machine may use.
     const keepsRunning =
       next.kind === 'reread'
         ? directory.isRepairable && directory.has(next.failure.path)
-        : damaged?.repairability === 'heals' || (next.kind === 'start' && directory.isRepairable);
+        : corruptionStatus?.repairability === 'heals' ||
+          (next.kind === 'start' && directory.isRepairable);
     if (keepsRunning) return this.#retire(next);
-    const description = damaged && reports.damaged(damaged);
+    const description = corruptionStatus && reports.corrupt(corruptionStatus);
     this.#halt((corruptionOf(cause) && description) ?? reason);
   }
 

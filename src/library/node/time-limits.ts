@@ -21,11 +21,11 @@ const maxDefaultTimeoutMs = 60_000;
  */
 export function timeLimits(
   explicitMs: number | undefined,
-  replica: Pick<Replica<never, never, never>, 'patienceMs'>,
+  replica: Pick<Replica<never, never, never>, 'responseTimeoutMs'>,
 ): TimeLimits {
   if (explicitMs !== undefined) return { timeoutMs: explicitMs, limitMs: explicitMs };
   return {
-    timeoutMs: Math.max(defaultTimeoutMs, processingAllowanceMs + 2 * replica.patienceMs()),
+    timeoutMs: Math.max(defaultTimeoutMs, processingAllowanceMs + 2 * replica.responseTimeoutMs()),
     limitMs: maxDefaultTimeoutMs,
   };
 }

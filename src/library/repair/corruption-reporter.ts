@@ -2,9 +2,12 @@
 
 import type { CorruptionStatus } from '../../cluster/startup/repairability.ts';
 import type { ReadError } from '../../persistence/disk/read-error.ts';
-import { corruptionText, type FileDamage } from '../../persistence/integrity/file-damage.ts';
+import {
+  corruptionText,
+  type FileCorruption,
+} from '../../persistence/integrity/file-corruption.ts';
+import type { CorruptionEvent } from './corruption-event.ts';
 import { remedyOf } from './corruption-remedies.ts';
-import type { DamageEvent } from './damage-event.ts';
 
 /** How long a repair request may be pending before a `waiting` event is reported, in milliseconds. */
 const waitingEventDelayMs = 2000;
@@ -12,8 +15,8 @@ const waitingEventDelayMs = 2000;
 /** Emits one event per recovery step, suppressing repeats. */
 export class CorruptionReporter {
   /** The latest corruption or recovery event; null while the node's files are intact. */
-  current: DamageEvent | null = null;
-  readonly #onEvent: (event: DamageEvent) => void;
+  current: CorruptionEvent | null = null;
+  readonly #onEvent: (event: CorruptionEvent) => void;
   /**
    * The message of the last `found` event. Used to suppress repeats, because a node detects the same corruption at
    * every attempt to start.
@@ -21,15 +24,15 @@ export class CorruptionReporter {
   #lastFoundMessage: string | null = null;
   readonly #directory: string;
 
-  constructor(directory: string, onEvent: (event: DamageEvent) => void) {
+  constructor(directory: string, onEvent: (event: CorruptionEvent) => void) {
     this.#directory = directory;
     this.#onEvent = onEvent;
   }
 
   /** Reports corruption. Returns a message that names the corrupt file and says how to recover. */
-  damaged({ damage, repairability, repairRequest }: CorruptionStatus): string {
-    const { where } = damage;
-    const found = `${corruptionText(damage)}. ${remedyOf(repairability, this.#directory)}`;
+  corrupt({ corruption, repairability, repairRequest }: CorruptionStatus): string {
+    const { where } = corruption;
+    const found = `${corruptionText(corruption)}. ${remedyOf(repairability, this.#directory)}`;
     if (found !== this.#lastFoundMessage) this.#report({ kind: 'found', where, message: found });
     this.#lastFoundMessage = found;
     if (
@@ -38,7 +41,7 @@ export class CorruptionReporter {
       repairRequest.waitedMs >= waitingEventDelayMs
     ) {
       const message =
-        `${corruptionText(damage)}. This node is waiting for an intact majority to approve its repair: ` +
+        `${corruptionText(corruption)}. This node is waiting for an intact majority to approve its repair: ` +
         `${repairRequest.reason}. ` +
         'Start the nodes that do not respond. If no majority is intact, keep all files, and see docs/library/corruption.md';
       this.#report({ kind: 'waiting', where, message });
@@ -68,12 +71,12 @@ export class CorruptionReporter {
     this.#onEvent({ kind: 'healed', where, message: `this node is intact again. ${how}` });
   }
 
-  repaired(corruption: FileDamage): void {
+  repaired(corruption: FileCorruption): void {
     const message = `${corruptionText(corruption)}. This node has rewritten it. Check its disk`;
     this.#onEvent({ kind: 'repaired', where: corruption.where, message });
   }
 
-  #report(event: DamageEvent): void {
+  #report(event: CorruptionEvent): void {
     if (event.message === this.current?.message) return;
     this.current = event;
     this.#onEvent(event);

@@ -73,8 +73,8 @@ export class Recovery {
   }
 
   /** Reports the present state of the files. */
-  report({ damaged, unreadable }: FileMonitor): void {
-    if (damaged !== null) this.#reports.damaged(damaged);
+  report({ corruptionStatus, unreadable }: FileMonitor): void {
+    if (corruptionStatus !== null) this.#reports.corrupt(corruptionStatus);
     else if (unreadable !== null) this.#reports.unreadable(unreadable);
     else if (this.#isOver) this.#reports.healed();
   }

@@ -78,7 +78,7 @@ export class PeerTransport<Command, Result> {
           id,
           nodes,
           clock,
-          life: randomIncarnation(createRandom(seed)),
+          incarnation: randomIncarnation(createRandom(seed)),
           onLost: (peer) => replica()?.notePeerLost(peer),
         })
       : new DirectTransport(links);
@@ -88,7 +88,7 @@ export class PeerTransport<Command, Result> {
       {
         clock,
         clusterSize: nodes.length,
-        electionTimeoutMs: () => replica()?.patienceMs() ?? 0,
+        electionTimeoutMs: () => replica()?.responseTimeoutMs() ?? 0,
       },
     );
     return batching;

@@ -28,7 +28,7 @@ export type HistogramName = 'readSeconds' | 'writeSeconds' | 'syncSeconds';
 
 export interface Recent {
   /** Identifies the process incarnation; changes on restart. */
-  readonly life: string;
+  readonly incarnation: string;
   readonly nowMs: number;
   /** The upper bounds of each histogram's buckets. */
   readonly bounds: { readonly [name in HistogramName]?: readonly number[] };

@@ -18,7 +18,7 @@ import { randomInt } from 'node:crypto';
 import { appendFileSync, existsSync, readFileSync } from 'node:fs';
 import { type FileHandle, open, readFile, rename, stat, unlink, writeFile } from 'node:fs/promises';
 import { dirname, resolve } from 'node:path';
-import type { FileDamage } from '../integrity/file-damage.ts';
+import type { FileCorruption } from '../integrity/file-corruption.ts';
 import { hasBytesAt } from '../integrity/has-bytes-at.ts';
 import { StoreRefusal } from '../refusal.ts';
 import { isDiskFull } from './disk.ts';
@@ -66,7 +66,7 @@ export class DirectoryLock {
   readonly #line: Buffer;
   /** The byte offset of this process's line in the lock file. */
   #position: number;
-  #repaired: FileDamage | null = null;
+  #repaired: FileCorruption | null = null;
   /** The version of the lock file that `checkIfChanged` has last verified. */
   #checkedVersion: string | null = null;
   /**
@@ -150,7 +150,7 @@ export class DirectoryLock {
   }
 
   /** The corruption that `check` has repaired since the last call, or null. */
-  takeRepaired(): FileDamage | null {
+  takeRepaired(): FileCorruption | null {
     const repaired = this.#repaired;
     this.#repaired = null;
     return repaired;

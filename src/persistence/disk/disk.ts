@@ -10,7 +10,7 @@
  */
 
 import { systemCodeOf } from '../../common/system-remedy.ts';
-import type { FileDamage } from '../integrity/file-damage.ts';
+import type { FileCorruption } from '../integrity/file-corruption.ts';
 
 /** A flat directory that holds the files of a log store or storage engine. `nodeDisk` is the real implementation. */
 export interface Disk {
@@ -32,7 +32,7 @@ export interface Disk {
    * @returns the corruption that was repaired since the last call, or null
    * @throws Error when the directory does not belong to this process any more
    */
-  checkLock?(): FileDamage | null;
+  checkLock?(): FileCorruption | null;
   /** Releases the lock. */
   release(): Promise<void>;
   /** The names of all files. */

@@ -8,7 +8,7 @@ import { encodeIdentity, type Identity, identityFile, seedOf } from '../identity
 import { type ChainEnd, headerBytes } from '../log/record.ts';
 import type { SegmentedLog } from '../log/segmented-log.ts';
 import type { SnapshotFiles } from '../snapshots/snapshot-files.ts';
-import type { ScrubStep } from './file-damage.ts';
+import type { ScrubStep } from './file-corruption.ts';
 import { SegmentCheck } from './segment-check.ts';
 import { scrubLock, scrubSmallFile } from './small-file.ts';
 

@@ -14,7 +14,7 @@ import { isNext } from '../log/segment-scan.ts';
 import type { SegmentExtent } from '../log/segmented-log.ts';
 import { StoreRefusal, withReadErrors } from '../refusal.ts';
 import { crc32c } from './crc32c.ts';
-import type { ScrubStep } from './file-damage.ts';
+import type { ScrubStep } from './file-corruption.ts';
 
 interface CheckedSegment {
   readonly disk: Disk;
@@ -60,7 +60,7 @@ export class SegmentCheck {
 
   /**
    * @param buffer reused by all steps, to avoid frequent garbage collections
-   * @throws StoreRefusal when the segment is damaged
+   * @throws StoreRefusal when the segment is corrupt
    */
   async *steps(buffer: Uint8Array): AsyncIterable<ScrubStep> {
     const { disk, segment } = this.#target;

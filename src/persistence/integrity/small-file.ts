@@ -3,7 +3,12 @@
 import { writeAndClose } from '../disk/close-on-failure.ts';
 import { type Disk, pathIn, type ReadOnlyDisk } from '../disk/disk.ts';
 import { readRequiredFile } from '../refusal.ts';
-import { changedText, corruptionOf, type FileDamage, type ScrubStep } from './file-damage.ts';
+import {
+  changedText,
+  corruptionOf,
+  type FileCorruption,
+  type ScrubStep,
+} from './file-corruption.ts';
 
 /**
  * Compares a file with its expected contents. Returns a description of the corruption, or null if they match.
@@ -14,7 +19,7 @@ export async function compareFile(
   disk: ReadOnlyDisk,
   name: string,
   expected: Uint8Array,
-): Promise<FileDamage | null> {
+): Promise<FileCorruption | null> {
   try {
     const found = await readRequiredFile(disk, name, 0, expected.length + 1);
     if (Buffer.compare(found, expected) === 0) return null;

@@ -16,7 +16,7 @@ import { type SegmentEnding, scanSegment } from './segment-scan.ts';
 /** Corruption: durable data that can no longer be read. */
 export interface Corruption {
   readonly problem: StoreProblem;
-  /** The damaged file; null when the whole store is affected. */
+  /** The corrupt file; null when the whole store is affected. */
   readonly file: string | null;
   /** Where the corruption is in the file; null when the whole file is affected. */
   readonly offset: number | null;
@@ -37,12 +37,12 @@ export type LogReadResult = {
   readonly chainEnd: ChainEnd | null;
 } & (
   | {
-      readonly damage: null;
+      readonly corruption: null;
       /** The segment for the next write. */
       readonly current: SegmentReadResult;
     }
   /** The first corruption found in the log. Reading stops there. */
-  | { readonly damage: Corruption; readonly current: null }
+  | { readonly corruption: Corruption; readonly current: null }
 );
 
 /** Called for each log record, in order. If the callback throws, the record is treated as corrupt. */
@@ -64,10 +64,10 @@ export async function readLog<Command>(
   const segments: SegmentReadResult[] = [];
   let chainEnd: ChainEnd | null = null;
   let current: SegmentReadResult | null = null;
-  const corruptResult = (damage: Corruption): LogReadResult => ({
+  const corruptResult = (corruption: Corruption): LogReadResult => ({
     segments,
     chainEnd,
-    damage,
+    corruption,
     current: null,
   });
 
@@ -111,7 +111,7 @@ export async function readLog<Command>(
     if (ending.kind === 'open') current ??= readResult;
   }
   if (current === null) return corruptResult(missingSegment((segments.at(-1)?.number ?? 0) + 1));
-  return { segments, chainEnd, damage: null, current };
+  return { segments, chainEnd, corruption: null, current };
 }
 
 /**

@@ -49,7 +49,7 @@ export interface SegmentInfo {
   readonly hasEndRecord: boolean;
   /** The number of further records that were found after the corruption. */
   readonly found: number;
-  /** How the segment ends (complete, open or damaged), or null if recovery stops before reaching it. */
+  /** How the segment ends (complete, open or corrupt), or null if recovery stops before reaching it. */
   readonly ending: SegmentEnding | null;
 }
 
@@ -94,7 +94,7 @@ export async function examineStore(
   const names = await disk.list();
   const contents = contentsOf(names);
   const isStore = contents === 'store' || contents === 'withoutIdentity';
-  const { identity, damage } = isStore ? await examineIdentity(disk, names) : unknownIdentity;
+  const { identity, corruption } = isStore ? await examineIdentity(disk, names) : unknownIdentity;
   const examined =
     identity === null
       ? { ...notRead, segments: await examineSegments(disk, names, null, new SegmentTallies()) }
@@ -104,7 +104,7 @@ export async function examineStore(
     contents,
     identity,
     snapshots: await examineSnapshots(disk, names, identity),
-    findings: damage === null ? examined.findings : [damage, ...examined.findings],
+    findings: corruption === null ? examined.findings : [corruption, ...examined.findings],
   };
 }
 
@@ -112,10 +112,10 @@ const notRead = { replay: null, log: null, tornTail: null, findings: [], point: 
 
 export interface ExaminedIdentity {
   readonly identity: Identity | null;
-  readonly damage: Corruption | null;
+  readonly corruption: Corruption | null;
 }
 
-const unknownIdentity: ExaminedIdentity = { identity: null, damage: null };
+const unknownIdentity: ExaminedIdentity = { identity: null, corruption: null };
 
 /** Reads the store's identity from its own file, or from the log if that file is lost. */
 export async function examineIdentity(
@@ -123,16 +123,16 @@ export async function examineIdentity(
   names: readonly string[],
 ): Promise<ExaminedIdentity> {
   if (!names.includes(identityFile)) {
-    return { identity: await identityInLog(disk, names), damage: missingIdentity };
+    return { identity: await identityInLog(disk, names), corruption: missingIdentity };
   }
   try {
-    return { identity: await readIdentity(disk), damage: null };
+    return { identity: await readIdentity(disk), corruption: null };
   } catch (error) {
     if (!(error instanceof StoreRefusal)) throw error;
     const { problem, what } = error;
-    const damage: Corruption = { problem, file: identityFile, offset: null, what };
-    if (problem === 'newerFormat') return { identity: null, damage };
-    return { identity: await identityInLog(disk, names), damage };
+    const corruption: Corruption = { problem, file: identityFile, offset: null, what };
+    if (problem === 'newerFormat') return { identity: null, corruption };
+    return { identity: await identityInLog(disk, names), corruption };
   }
 }
 
@@ -220,7 +220,8 @@ async function examineLog(
     onExamined(record, location, false);
   });
   const { log, replay } = readResult;
-  const point = log.damage === null ? null : corruptionPoint(log, log.damage, replay.hardState);
+  const point =
+    log.corruption === null ? null : corruptionPoint(log, log.corruption, replay.hardState);
   const onFound: OnFound = (record, location) => {
     tallies.countLaterRecord(location);
     onExamined(record, location, true);
@@ -231,7 +232,7 @@ async function examineLog(
     replay,
     log,
     tornTail: readResult.kind === 'sound' ? tornTailOf(readResult.current) : null,
-    findings: readResult.kind === 'sound' ? [] : [readResult.damage],
+    findings: readResult.kind === 'sound' ? [] : [readResult.corruption],
     point,
     later,
   };

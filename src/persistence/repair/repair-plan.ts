@@ -152,7 +152,7 @@ async function quarantineOldSegments(context: RepairContext): Promise<RepairStep
     const reading = await readStore(plannedDisk(disk, changes), identity, opaqueCommandDecoder);
     if (reading.kind === 'sound') return { kind: 'oldSegments', changes, loss: null };
     // Retry only if a later segment is also corrupt. If entries are missing, dropping more segments cannot help.
-    lastQuarantined = segmentNumbers([reading.log.damage?.file ?? '']).find(
+    lastQuarantined = segmentNumbers([reading.log.corruption?.file ?? '']).find(
       (number) => number > last,
     );
   }

@@ -7,7 +7,7 @@
 import { messageOf } from '../../common/message-of.ts';
 import type { SnapshotChunk, SnapshotMeta } from '../../raft/index.ts';
 import type { Disk, ReadOnlyDisk } from '../disk/disk.ts';
-import { corruptionOf, type FileDamage, type ScrubStep } from '../integrity/file-damage.ts';
+import { corruptionOf, type FileCorruption, type ScrubStep } from '../integrity/file-corruption.ts';
 import type { SnapshotReference } from '../log/log-record.ts';
 import type { OpenSnapshot, SnapshotPart } from '../log-store.ts';
 import { isSystemError, StoreRefusal } from '../refusal.ts';
@@ -25,7 +25,7 @@ interface TrackedSnapshot {
 export class SnapshotFiles {
   readonly #disk: Disk;
   readonly #store: string;
-  readonly #onCorruption: (corruption: FileDamage) => void;
+  readonly #onCorruption: (corruption: FileCorruption) => void;
   #nextNumber: number;
   #current: TrackedSnapshot | null;
   /** Superseded snapshots whose files are kept because they are still open, for example by a pending restore. */
@@ -38,9 +38,9 @@ export class SnapshotFiles {
     store: string,
     current: SnapshotReference | null,
     names: readonly string[],
-    onDamage: (corruption: FileDamage) => void,
+    onCorruption: (corruption: FileCorruption) => void,
   ) {
-    this.#onCorruption = onDamage;
+    this.#onCorruption = onCorruption;
     this.#disk = disk;
     this.#store = store;
     this.#current = current === null ? null : trackSnapshot(current);

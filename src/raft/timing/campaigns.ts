@@ -42,7 +42,7 @@ export function tickVoteRequests(
  */
 function voteRequestInterval(state: RaftState<unknown>, role: PreCandidate | Candidate): number {
   const { heartbeatTicks } = state.settings;
-  const isProbing = role.kind === 'preCandidate' && role.isTrial;
+  const isProbing = role.kind === 'preCandidate' && role.isProbing;
   const factor = isProbing
     ? Math.max(2 * backoffFactor(state), minProbingFactor)
     : backoffFactor(state);

@@ -1,5 +1,5 @@
 /**
- * Pre-vote probing: a node whose pre-vote requests go unanswered asks one voter at a time (`PreCandidate.isTrial`).
+ * Pre-vote probing: a node whose pre-vote requests go unanswered asks one voter at a time (`PreCandidate.isProbing`).
  *
  * Without a leader, each of n nodes sends requests to all others. If the network cannot carry these n² requests, every
  * response arrives too late and the nodes retry forever: congestion collapse. Much longer timeouts would end it, but
@@ -55,10 +55,10 @@ export function recordTimelyResponse(
   role: PreCandidate,
   round: number,
 ): boolean {
-  if (role.isTrial && !shouldEndProbing(state, round)) return false;
+  if (role.isProbing && !shouldEndProbing(state, round)) return false;
   state.unansweredPreVotes = 0;
-  if (!role.isTrial) return false;
-  role.isTrial = false;
+  if (!role.isProbing) return false;
+  role.isProbing = false;
   return true;
 }
 

@@ -13,7 +13,7 @@
 import type { NodeId } from '../../raft/index.ts';
 
 /** A link probe message: the working links that its sender knows of. */
-export interface SurveyWord {
+export interface ProbeMessage {
   /** The cluster-wide sequence number of the probe. */
   readonly number: number;
   /** For each known participant, the nodes from which it has received a message during this probe. */
@@ -45,7 +45,7 @@ export class LinkProbe {
    */
   readonly #factCountByNode = new Map<NodeId, number>();
   /** The cached outgoing message, or null if it must be rebuilt. */
-  #message: SurveyWord | null = null;
+  #message: ProbeMessage | null = null;
 
   /** @param nodes all nodes of the cluster; the caller may add others to this list later */
   constructor(id: NodeId, nodes: readonly NodeId[]) {
@@ -68,13 +68,13 @@ export class LinkProbe {
   }
 
   /** The probe message to send now. */
-  message(): SurveyWord {
+  message(): ProbeMessage {
     this.#message ??= { number: this.#number, heard: Object.fromEntries(this.#sendersByReceiver) };
     return this.#message;
   }
 
   /** Merges the links reported in another node's probe message. */
-  merge(from: NodeId, { number, heard }: SurveyWord): MergeResult {
+  merge(from: NodeId, { number, heard }: ProbeMessage): MergeResult {
     if (number < this.#number) return 'old';
     const isLater = number > this.#number;
     if (isLater) this.begin(number);

@@ -8,14 +8,14 @@
 import type { NodeId } from '../../raft/index.ts';
 import { smallClusterSize } from '../../raft/settings.ts';
 import type { Cancel, Clock } from '../clock.ts';
-import { LinkProbe, type SurveyWord } from './link-probe.ts';
+import { LinkProbe, type ProbeMessage } from './link-probe.ts';
 
 export interface LinkProberOptions {
   readonly id: NodeId;
   /** All nodes of the cluster. The caller may change this list later. */
   readonly nodes: readonly NodeId[];
   readonly clock: Clock;
-  readonly send: (to: NodeId, message: SurveyWord) => void;
+  readonly send: (to: NodeId, message: ProbeMessage) => void;
   /** Called when the current probe has discovered new links or participants. */
   readonly onUpdate: () => void;
   /** Called just before the next link probe replaces the current one. */
@@ -121,7 +121,7 @@ export class LinkProber {
     this.begin();
   }
 
-  receive(from: NodeId, message: SurveyWord): void {
+  receive(from: NodeId, message: ProbeMessage): void {
     if (message.number > this.probe.number) this.#adapt();
     const result = this.probe.merge(from, message);
     if (result === 'nothing') return;

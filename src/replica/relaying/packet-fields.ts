@@ -12,7 +12,7 @@
 import { isUint8Array } from '../../common/realm.ts';
 import { asNodeId, type NodeId } from '../../raft/index.ts';
 import { count, FieldFault, type Fields } from '../../raft/parsing/fields.ts';
-import type { SurveyWord } from './link-probe.ts';
+import type { ProbeMessage } from './link-probe.ts';
 import type { Packet } from './packet.ts';
 
 /** The fields of a message. `type` determines which other fields are present. */
@@ -28,8 +28,8 @@ export function packetFields(packet: Packet<TypedFields>): TypedFields {
       const { origin, number, path, payload } = packet;
       return { type: 'relay', origin, number, path, message: payload };
     }
-    case 'survey':
-      return { type: 'survey', number: packet.word.number, heard: packet.word.heard };
+    case 'probe':
+      return { type: 'survey', number: packet.probe.number, heard: packet.probe.heard };
   }
 }
 
@@ -51,8 +51,8 @@ export function parsePacket<Payload extends TypedFields>(fields: Payload): Packe
     case 'survey': {
       const heard = plainObject(fields['heard'], 'heard');
       for (const receiver in heard) parseNodeIds(heard[receiver], 'heard');
-      const word = { number: count(fields, 'number'), heard: heard as SurveyWord['heard'] };
-      return { kind: 'survey', word };
+      const probe = { number: count(fields, 'number'), heard: heard as ProbeMessage['heard'] };
+      return { kind: 'probe', probe };
     }
     default:
       return { kind: 'direct', payload: fields };

@@ -1,13 +1,13 @@
-/** The unit sent over one link: a direct message, a relayed message, or a link probe message (kind `survey`). */
+/** The unit sent over one link: a direct message, a relayed message, or a link probe message. */
 
 import type { NodeId } from '../../raft/index.ts';
-import type { SurveyWord } from './link-probe.ts';
+import type { ProbeMessage } from './link-probe.ts';
 
 /** A packet on one link. `Payload` is an encoded message, which relay nodes forward without validating it. */
 export type Packet<Payload> =
   | { readonly kind: 'direct'; readonly payload: Payload }
   | RelayedPacket<Payload>
-  | { readonly kind: 'survey'; readonly word: SurveyWord };
+  | { readonly kind: 'probe'; readonly probe: ProbeMessage };
 
 /** A message that travels through other nodes. */
 export interface RelayedPacket<Payload> {

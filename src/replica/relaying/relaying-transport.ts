@@ -37,7 +37,7 @@ export interface RelayingTransportOptions<Message extends Addressed, Payload> {
   readonly nodes: readonly NodeId[];
   readonly clock: Clock;
   /** The node's incarnation number: below 2 ** 29, and different after each restart. */
-  readonly life: number;
+  readonly incarnation: number;
   /** Sends a packet over the direct link to a node. */
   readonly sendOver: (to: NodeId, packet: Packet<Payload>) => void;
   /** Encodes a message as a payload for the links. */
@@ -49,7 +49,7 @@ export interface RelayingTransportOptions<Message extends Addressed, Payload> {
   /** Called when recent messages to this peer may have been lost, but new ones will probably arrive. */
   readonly onLost: (peer: NodeId) => void;
   /** The response timeout of the direct link in milliseconds, if the network layer measures one. Default: 0. */
-  readonly patienceMs?: (peer: NodeId) => number;
+  readonly responseTimeoutMs?: (peer: NodeId) => number;
 }
 
 /**
@@ -67,26 +67,26 @@ export class RelayingTransport<Message extends Addressed, Payload> {
 
   constructor(options: RelayingTransportOptions<Message, Payload>) {
     this.#options = options;
-    const { id, nodes, clock, life, sendOver } = options;
+    const { id, nodes, clock, incarnation, sendOver } = options;
     this.#nodes = [...nodes];
     this.#prober = new LinkProber({
       id,
       nodes: this.#nodes,
       clock,
-      send: (to, word) => sendOver(to, { kind: 'survey', word }),
+      send: (to, probe) => sendOver(to, { kind: 'probe', probe }),
       onUpdate: () => this.#updateRoutes(),
       onEnd: () => this.#dropDeadRoutes(),
       hasSuspects: () => [...this.#peers.values()].some(({ isSuspected }) => isSuspected),
     });
-    this.#nextNumber = life * sequencesPerIncarnation;
+    this.#nextNumber = incarnation * sequencesPerIncarnation;
     for (const node of nodes) if (node !== id) this.#addPeer(node);
   }
 
   #addPeer(node: NodeId): void {
-    const { patienceMs } = this.#options;
+    const { responseTimeoutMs } = this.#options;
     this.#peers.set(
       node,
-      createPeer(node, () => patienceMs?.(node) ?? 0),
+      createPeer(node, () => responseTimeoutMs?.(node) ?? 0),
     );
   }
 
@@ -175,7 +175,7 @@ export class RelayingTransport<Message extends Addressed, Payload> {
   receive(from: NodeId, packet: Packet<Payload>): void {
     const peer = this.#peers.get(from);
     if (this.#isStopped || peer === undefined) return;
-    if (packet.kind === 'survey') return this.#prober.receive(from, packet.word);
+    if (packet.kind === 'probe') return this.#prober.receive(from, packet.probe);
     this.#prober.recordDirectPacket(from);
     if (packet.kind === 'relayed') return this.#receiveRelayed(from, packet);
     // Traffic to and from this peer uses the direct link again, so reset the backoff for testing that link.
@@ -300,8 +300,8 @@ export class RelayingTransport<Message extends Addressed, Payload> {
    * confirmed after the relay route was found.
    */
   #offerPath(peer: Peer, path: readonly NodeId[]): boolean {
-    const { clock, patienceMs } = this.#options;
-    const waitMs = isDirect(peer) && path.length > 1 ? (patienceMs?.(peer.id) ?? 0) : 0;
+    const { clock, responseTimeoutMs } = this.#options;
+    const waitMs = isDirect(peer) && path.length > 1 ? (responseTimeoutMs?.(peer.id) ?? 0) : 0;
     if (waitMs === 0) {
       cancelPathSwitch(peer);
       const hasChanged = !isSamePath(path, peer.path);

@@ -7,10 +7,10 @@ import { closeOnFailure } from '../../persistence/disk/close-on-failure.ts';
 import { type Disk, removeIfPresent } from '../../persistence/disk/disk.ts';
 import {
   corruptionOf,
-  type FileDamage,
+  type FileCorruption,
   missingText,
   type ScrubStep,
-} from '../../persistence/integrity/file-damage.ts';
+} from '../../persistence/integrity/file-corruption.ts';
 import { compareFile, scrubLock } from '../../persistence/integrity/small-file.ts';
 import type { BlockCache } from './cache.ts';
 import { removeTables } from './compaction.ts';
@@ -66,7 +66,7 @@ export class DurableLevels {
   /**
    * Set if the manifest was corrupt, and was rewritten when the engine opened. The next scrub reports and clears it.
    */
-  #repaired: FileDamage | null = null;
+  #repaired: FileCorruption | null = null;
   #nextNumber: number;
   /** The tail of the promise chain that serializes commits. */
   #committing: Promise<unknown> = Promise.resolve();
@@ -118,7 +118,7 @@ export class DurableLevels {
     snapshotManifest: Manifest | null,
     names: readonly string[],
   ): Promise<DurableLevels> {
-    let repaired: FileDamage | null = null;
+    let repaired: FileCorruption | null = null;
     const current = await readManifest(disk, names).catch((error: unknown) => {
       repaired = corruptionOf(error);
       return null;

@@ -15,7 +15,7 @@
  */
 
 import type { Disk } from '../../persistence/disk/disk.ts';
-import type { ScrubStep } from '../../persistence/integrity/file-damage.ts';
+import type { ScrubStep } from '../../persistence/integrity/file-corruption.ts';
 import { checkRead } from './arguments.ts';
 import type { KeyRange } from './cursor.ts';
 import { type DurableLevels, emptyManifest } from './durable-levels.ts';

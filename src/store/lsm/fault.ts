@@ -1,6 +1,6 @@
 /** The errors of the storage engine. */
 
-import { problemText } from '../../persistence/integrity/file-damage.ts';
+import { problemText } from '../../persistence/integrity/file-corruption.ts';
 
 /** A machine-readable classification of an `EngineFault`. */
 export type EngineProblem =

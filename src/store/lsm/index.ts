@@ -20,7 +20,7 @@ export {
   type NodeDiskOptions,
   nodeDisk,
 } from '../../persistence/disk/node-disk.ts';
-export type { FileDamage, ScrubStep } from '../../persistence/integrity/file-damage.ts';
+export type { FileCorruption, ScrubStep } from '../../persistence/integrity/file-corruption.ts';
 export type { KeyRange } from './cursor.ts';
 export { Engine } from './engine.ts';
 export { EngineFault, type EngineProblem } from './fault.ts';

@@ -8,7 +8,7 @@
 
 import type { HealableFiles } from '../../machine/machine.ts';
 import type { Disk } from '../../persistence/disk/disk.ts';
-import type { FileDamage } from '../../persistence/integrity/file-damage.ts';
+import type { FileCorruption } from '../../persistence/integrity/file-corruption.ts';
 import { isEngineFile } from './durable-levels.ts';
 import { Engine } from './engine.ts';
 import type { Receiving, Snapshot } from './handles.ts';
@@ -20,7 +20,7 @@ export class MachineEngine {
   readonly #disk: Disk;
   readonly #options: EngineOptions;
   #engine: Engine | null = null;
-  #onCorruption: (corruption: FileDamage) => void = () => {};
+  #onCorruption: (corruption: FileCorruption) => void = () => {};
   /** Lets the node verify and quarantine the engine's files: see `HealableFiles`. */
   readonly healable: HealableFiles;
 
@@ -57,7 +57,7 @@ export class MachineEngine {
   async open(manifest: Uint8Array | null): Promise<Snapshot> {
     if (this.#engine !== null) return this.#engine.restore(manifest);
     const options = withDefaults(this.#options);
-    const onDamage = (corruption: FileDamage): void => {
+    const onDamage = (corruption: FileCorruption): void => {
       this.#onCorruption(corruption);
       options.onDamage(corruption);
     };

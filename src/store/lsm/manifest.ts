@@ -21,7 +21,7 @@
 import { writeAndClose } from '../../persistence/disk/close-on-failure.ts';
 import type { Disk } from '../../persistence/disk/disk.ts';
 import { crc32c } from '../../persistence/integrity/crc32c.ts';
-import { readWithRetries } from '../../persistence/integrity/file-damage.ts';
+import { readWithRetries } from '../../persistence/integrity/file-corruption.ts';
 import { readUint32, writeUint32 } from './bytes.ts';
 import { EngineFault, pathIn } from './fault.ts';
 import type { TableInfo } from './table-format.ts';

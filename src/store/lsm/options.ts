@@ -2,7 +2,7 @@
 
 import { checkOptionalOptions, describeValue } from '../../common/options.ts';
 import { inNextTurn } from '../../common/timers.ts';
-import type { FileDamage } from '../../persistence/integrity/file-damage.ts';
+import type { FileCorruption } from '../../persistence/integrity/file-corruption.ts';
 import type { LevelLimits } from './compaction-picker.ts';
 import { type EngineSpace, unlimitedSpace } from './space.ts';
 
@@ -21,7 +21,7 @@ export interface EngineOptions {
   /** Reserves disk space before each compaction. By default, space is assumed to be unlimited. */
   readonly space?: EngineSpace;
   /** Called when a read, compaction or snapshot detects corruption, before that operation fails. */
-  readonly onDamage?: (corruption: FileDamage) => void;
+  readonly onDamage?: (corruption: FileCorruption) => void;
   /** Called when reading a table from disk fails. The operation that was reading gets the same error. */
   readonly onReadFailure?: (error: Error) => void;
 }

@@ -7,7 +7,7 @@ import { isError } from '../../common/realm.ts';
 import { type Disk, openToRead, type ReadableFile } from '../../persistence/disk/disk.ts';
 import { ReadError } from '../../persistence/disk/read-error.ts';
 import { crc32c } from '../../persistence/integrity/crc32c.ts';
-import { readWithRetries } from '../../persistence/integrity/file-damage.ts';
+import { readWithRetries } from '../../persistence/integrity/file-corruption.ts';
 import { Block } from './block.ts';
 import { BlockIndex } from './block-index.ts';
 import { mayContain } from './bloom.ts';

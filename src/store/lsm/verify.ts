@@ -1,7 +1,7 @@
 /** Verifies every checksum of a set of SSTables, without opening an engine. */
 
 import type { Disk } from '../../persistence/disk/disk.ts';
-import type { ScrubStep } from '../../persistence/integrity/file-damage.ts';
+import type { ScrubStep } from '../../persistence/integrity/file-corruption.ts';
 import { BlockCache } from './cache.ts';
 import { EngineFault } from './fault.ts';
 import { decodeManifest } from './manifest.ts';

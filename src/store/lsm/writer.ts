@@ -2,7 +2,7 @@
 
 import { messageOf } from '../../common/message-of.ts';
 import type { Disk } from '../../persistence/disk/disk.ts';
-import { corruptionOf } from '../../persistence/integrity/file-damage.ts';
+import { corruptionOf } from '../../persistence/integrity/file-corruption.ts';
 import { checkChange, checkPosition } from './arguments.ts';
 import { hashKey } from './bloom.ts';
 import { Compactor } from './compactor.ts';

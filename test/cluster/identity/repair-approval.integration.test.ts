@@ -34,7 +34,7 @@ async function requestRepairOffline(
     node: machine.node,
     name: '',
     survivingIdentity,
-    damage: 'the log is damaged',
+    corruption: 'the log is damaged',
     requestsRepair: true,
     network: scenario.hosts.networkAt(machine.address, machine.addresses),
     clock: scenario.clock,

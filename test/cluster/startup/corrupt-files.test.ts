@@ -8,7 +8,7 @@ import { CorruptFiles } from '../../../src/cluster/startup/corrupt-files.ts';
 import { nodeDisk } from '../../../src/persistence/index.ts';
 
 const approval: RepairApproval = {
-  damage: 'a bit has changed',
+  corruption: 'a bit has changed',
   cluster: { id: 'c', isUpgraded: false, bindings: [], terms: [] },
 };
 

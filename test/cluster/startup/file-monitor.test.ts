@@ -39,7 +39,7 @@ async function startMonitor() {
 test('a node at its daily self-healing limit never reports its corruption as self-repairable', async () => {
   const { watch } = await startMonitor();
   watch.reportCorruption(corruption);
-  assert.equal(watch.damaged?.repairability, 'tooOften');
+  assert.equal(watch.corruptionStatus?.repairability, 'tooOften');
 });
 
 test('a replica that halted on corruption is restarted if a later scrub finds all its files intact', async () => {
@@ -48,7 +48,7 @@ test('a replica that halted on corruption is restarted if a later scrub finds al
   watch.reportCorruption(corruption);
   assert.equal(watch.stepAfter(corruption).kind, 'requestRepair');
   await clock.advance(60_000);
-  assert.equal(watch.damaged, null);
+  assert.equal(watch.corruptionStatus, null);
   assert.equal(watch.stepAfter(corruption).kind, 'start');
   assert.equal(watch.stepAfter(new Error('the machine threw')).kind, 'stop');
   assert.equal(watch.stepAfter(quotaError('fsync')).kind, 'awaitSpace');

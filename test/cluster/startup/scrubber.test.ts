@@ -15,7 +15,7 @@ function createScrubber(bytes: number, stepMs = 0) {
   const files = { error: null as Error | null, open: 0 };
   const scrub = new Scrubber({
     clock,
-    onDamage: ({ where }) => events.push(`damage of ${where}`),
+    onCorruption: ({ where }) => events.push(`damage of ${where}`),
     onRepaired: ({ where }) => events.push(`repair of ${where}`),
     onFailure: () => events.push('failure'),
   });

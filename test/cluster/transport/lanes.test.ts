@@ -10,7 +10,7 @@ function setUp() {
   const time = { ms: 0 };
   const link = {
     roundTripMs: 600,
-    patienceMs: 1200,
+    responseTimeoutMs: 1200,
     waitingBytes: 0,
     backlogMs: 0,
     bytesPerSecond: null,
@@ -82,7 +82,7 @@ test('a large command result is relayed even over a new route, and no copy is se
 
 test('a peer that was never connected directly is assumed to have high latency', () => {
   const { time, link, relayed } = setUp();
-  link.patienceMs = 2;
+  link.responseTimeoutMs = 2;
   const lanes = () => [relayed('a', ['b'], 100_000), relayed('a', ['new'], 100_000)];
   assert.deepEqual(lanes(), [null, null]);
   time.ms = 250;

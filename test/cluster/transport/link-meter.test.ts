@@ -23,17 +23,17 @@ const times = (count: number, ms: number): number[] => Array.from({ length: coun
 test('on a high-latency link, the response timeout is twice the RTT, and the dead-peer timeout also grows', () => {
   assert.equal(meterAfter().meter.measures, null);
   const { meter } = meterAfter(600, 600);
-  assert.deepEqual([meter.measures?.roundTripMs, meter.measures?.patienceMs], [600, 1200]);
+  assert.deepEqual([meter.measures?.roundTripMs, meter.measures?.responseTimeoutMs], [600, 1200]);
   assert.deepEqual([meter.isPeerDead(3500, 3500), meter.isPeerDead(4000, 4000)], [false, true]);
 });
 
 test("a link's timeout ignores one RTT spike, adapts to two, and recovers after a minute", () => {
   const { meter } = meterAfter(...times(20, 1), 240, 1);
-  assert.deepEqual([meter.measures?.roundTripMs, meter.measures?.patienceMs], [1, 2]);
+  assert.deepEqual([meter.measures?.roundTripMs, meter.measures?.responseTimeoutMs], [1, 2]);
   meter.recordRoundTrip(210);
-  assert.deepEqual([meter.measures?.roundTripMs, meter.measures?.patienceMs], [1, 420]);
+  assert.deepEqual([meter.measures?.roundTripMs, meter.measures?.responseTimeoutMs], [1, 420]);
   for (const ms of times(120, 1)) meter.recordRoundTrip(ms);
-  assert.equal(meter.measures?.patienceMs, 2);
+  assert.equal(meter.measures?.responseTimeoutMs, 2);
 });
 
 test("outages do not lengthen a link's timeout, however frequent they are", () => {
@@ -49,7 +49,7 @@ test("outages do not lengthen a link's timeout, however frequent they are", () =
       meter.recordRoundTrip(ms);
       meter.recordPong('bulk', { receivedBytes: bulk.receivedBytes + 100_000, isSlow: false });
     }
-    assert.equal(meter.measures?.patienceMs, 2);
+    assert.equal(meter.measures?.responseTimeoutMs, 2);
     for (const ms of times(7, 1)) {
       time.ms += 500;
       meter.recordRoundTrip(ms);
@@ -59,15 +59,15 @@ test("outages do not lengthen a link's timeout, however frequent they are", () =
 
 test("a link's timeout adapts to a longer latency after four round trips", () => {
   const { meter } = meterAfter(...times(20, 1), ...times(4, 600));
-  assert.equal(meter.measures?.patienceMs, 1200);
+  assert.equal(meter.measures?.responseTimeoutMs, 1200);
 });
 
 test('after a reconnect, a link keeps its timeout until it has new RTT samples', () => {
   const { meter } = meterAfter(600, 600);
   meter.restart();
-  assert.equal(meter.measures?.patienceMs, 1200);
+  assert.equal(meter.measures?.responseTimeoutMs, 1200);
   meter.recordRoundTrip(1);
-  assert.equal(meter.measures?.patienceMs, 2);
+  assert.equal(meter.measures?.responseTimeoutMs, 2);
 });
 
 test('the dead-peer timeout is longer if only one of the two connections to a peer is silent', () => {
@@ -96,13 +96,13 @@ test('a backlog of small messages marks a link as slow, and yields a throughput 
   assert.equal(Math.round(bytesPerSecond ?? 0), 125_000);
   assert.deepEqual(others, {
     roundTripMs: 20,
-    patienceMs: 1000,
+    responseTimeoutMs: 1000,
     waitingBytes: 750_000,
     backlogMs: 1980,
   });
   assert.equal(meter.recordPong('bulk', { receivedBytes: 1_000_000, isSlow: false }), false);
   time.ms += 10_000;
-  assert.deepEqual([meter.measures?.patienceMs, meter.measures?.backlogMs], [40, 0]);
+  assert.deepEqual([meter.measures?.responseTimeoutMs, meter.measures?.backlogMs], [40, 0]);
 });
 
 /** Whether any pong reports a slow message, if its pieces arrive at these times. */

@@ -23,7 +23,7 @@ test("LocalNetwork drops a stopped node's in-flight messages, even if the node r
       added() {},
     });
   const [first] = [await open('a'), await open('b')];
-  first.send('b', Buffer.from('of the first life'));
+  first.send('b', Buffer.from('of the first incarnation'));
   await first.close();
   const second = await open('a');
   await first.close(); // A repeated close must not affect the restarted node.

@@ -105,7 +105,7 @@ test('while a large message arrives slowly, both peers count as alive and the li
   );
   for (const { links } of [a, b]) {
     const [peer = ''] = links.peers;
-    assert.ok((links.measures?.(peer)?.patienceMs ?? 0) >= 1000);
+    assert.ok((links.measures?.(peer)?.responseTimeoutMs ?? 0) >= 1000);
   }
 });
 

@@ -253,7 +253,7 @@ test('a member discovery request that cannot be answered is rejected with the ca
   };
   await open(t, 'a', addresses, { introduction });
   const client = new RawClient(addresses['a'] ?? '');
-  const names = { cluster: 'test', from: '', to: '', life: '', isDurable: true };
+  const names = { cluster: 'test', from: '', to: '', incarnation: '', isDurable: true };
   client.socket.write(frame('question', helloBody(names)));
   await until('the connection is closed', () => client.isClosed);
   assert.equal(client.refusal, 'a does not know yet');

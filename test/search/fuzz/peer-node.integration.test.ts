@@ -76,7 +76,7 @@ function canParse(kind: string, src: string, body: Fields): boolean {
 /** Whether a peer can parse everything in a message. */
 function canParseAll(src: string, body: Body): boolean {
   return parsePackets(body).every((packet) => {
-    if (packet.kind === 'survey') return true;
+    if (packet.kind === 'probe') return true;
     return canParse(packet.payload.type, src, packet.payload);
   });
 }

@@ -109,7 +109,7 @@ function randomPacket(random: Random): Packet<TypedFields> {
       const heard = Object.fromEntries(
         randomArray(random, 3, () => [name(), randomArray(random, 3, name)]),
       );
-      return { kind: 'survey', word: { number: nextInteger(random, 0, 99), heard } };
+      return { kind: 'probe', probe: { number: nextInteger(random, 0, 99), heard } };
     }
   }
 }
@@ -131,7 +131,7 @@ fuzz<Uint8Array>({
       return;
     }
     assert.deepEqual(decodePacket(encodePacket(packet)), packet);
-    if (packet.kind === 'survey') return;
+    if (packet.kind === 'probe') return;
     try {
       assert.equal(parseMessageFields('b', 'a', packet.payload, loggedFormat).from, 'b');
     } catch (error) {

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { setImmediate } from 'node:timers/promises';
 import { readErrorOf } from '../../../src/persistence/disk/read-error.ts';
-import { Engine, type FileDamage } from '../../../src/store/lsm/index.ts';
+import { Engine, type FileCorruption } from '../../../src/store/lsm/index.ts';
 import { MemoryDisk } from '../../persistence/memory-disk.ts';
 import { corruptionsOf, runScrub, systemError } from '../../persistence/scrub-helpers.ts';
 
@@ -10,7 +10,7 @@ const keyOf = (number: number): Buffer => Buffer.from(`key ${number}`);
 
 /** An engine with one table of several blocks. */
 async function openPopulatedEngine(disk = new MemoryDisk()) {
-  const reported: FileDamage[] = [];
+  const reported: FileCorruption[] = [];
   const engine = await Engine.open(disk, { cacheBytes: 0, onDamage: (it) => reported.push(it) });
   for (let at = 0; at < 100; at++) engine.write([[keyOf(at), Buffer.alloc(100, at)]]);
   await engine.flush();

@@ -25,7 +25,7 @@ export type DiscoveryReply =
 export function discoverMembers(options: DiscoveryOptions): Promise<DiscoveryReply> {
   const { address, cluster, from, tls, clock, timeoutMs } = options;
   return new Promise((resolve) => {
-    const names = { cluster, from, to: '', life: '', isDurable: true };
+    const names = { cluster, from, to: '', incarnation: '', isDurable: true };
     const socket = connectTo(address, tls, () => socket.write(frame('question', helloBody(names))));
     const reader = new FrameReader(maxHelloBytes);
     let reply: DiscoveryReply | null = null;

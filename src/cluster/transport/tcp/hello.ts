@@ -33,8 +33,8 @@ export interface Hello {
   readonly cluster: string;
   readonly from: string;
   readonly to: string;
-  /** A random incarnation ID, used to detect a restart or a second process with the same name. */
-  readonly life: string;
+  /** A random incarnation ID, used to detect a restart or a second process with the same name. Its JSON key is `life`. */
+  readonly incarnation: string;
   /** False for a node that loses its data when it stops: see `NetworkPlace`. */
   readonly isDurable: boolean;
   /** See `TcpNetworkOptions`. */
@@ -42,6 +42,8 @@ export interface Hello {
   /** The dialer's identity handshake: see `Gate`. Versions before 0.3.0 do not support this field. */
   readonly credentials?: string | undefined;
 }
+
+type HelloJson = Omit<Hello, 'incarnation'> & { readonly life: string };
 
 /**
  * How long to try one IP address of a host name before trying the next, in milliseconds. The Node.js default of 250 ms
@@ -72,13 +74,14 @@ export function connectTo(
 
 /** @param paddingBytes the number of spaces after the JSON, which every version ignores */
 export function helloBody(
-  hello: Omit<Hello, 'protocol' | 'version' | 'oldestVersion'>,
+  { incarnation, ...hello }: Omit<Hello, 'protocol' | 'version' | 'oldestVersion'>,
   paddingBytes = 0,
 ): Uint8Array {
-  const whole: Hello = {
+  const whole: HelloJson = {
     protocol: 'raftwright',
     version: protocolVersion,
     oldestVersion,
+    life: incarnation,
     ...hello,
   };
   return new TextEncoder().encode(JSON.stringify(whole) + ' '.repeat(paddingBytes));
@@ -92,7 +95,7 @@ export function parseHello(body: Uint8Array): Hello {
   } catch {
     throw new Error('the hello frame is not valid JSON');
   }
-  const { protocol, version = 0, isDurable, ...names } = (value ?? {}) as Partial<Hello>;
+  const { protocol, version = 0, isDurable, ...names } = (value ?? {}) as Partial<HelloJson>;
   if (protocol !== 'raftwright') throw new Error('the caller does not speak this protocol');
   const { oldestVersion: oldest = version } = names;
   if (!(version >= oldestVersion && oldest <= protocolVersion)) {
@@ -109,7 +112,7 @@ export function parseHello(body: Uint8Array): Hello {
   if (typeof isDurable !== 'boolean') {
     throw new Error('the hello field "isDurable" must be a boolean');
   }
-  return value as Hello;
+  return { ...(value as HelloJson), incarnation: life } as Hello;
 }
 
 /** The first frame on a bulk connection. It repeats the token from the main connection's `welcome` frame. */

@@ -164,7 +164,7 @@ export class OutgoingLink {
     const { from, to, cluster, incarnation, isDurable, about, gate, clock } = this.#options;
     const lane = this.#openLane('main', () => {
       const credentials = checkpoint?.greeting();
-      const hello = { cluster, from, to, life: incarnation, isDurable, about, credentials };
+      const hello = { cluster, from, to, incarnation, isDurable, about, credentials };
       lane.writeFrame('hello', helloBody(hello, this.#isPadded ? helloPaddingBytes : 0));
       this.#helloAtMs = clock.now();
     });

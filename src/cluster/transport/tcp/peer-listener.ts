@@ -361,7 +361,7 @@ export class PeerListener {
    */
   #registerPeer(hello: Hello, socket: Socket, checkpoint: Checkpoint | undefined): InboundPeer {
     const { id, observer, isPeer, onWelcomed } = this.#options;
-    const { from, life: incarnation, isDurable, about } = hello;
+    const { from, incarnation, isDurable, about } = hello;
     if (!isPeer(from)) {
       throw new Error(
         `${sanitizeForLog(from)} is no peer of ${id}, which was not told its address`,

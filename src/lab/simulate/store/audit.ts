@@ -250,7 +250,7 @@ export class Audit {
   async #checkCorruptMajority(): Promise<void> {
     const { world } = this.#context;
     const { machines } = this.#cluster;
-    world.recordExemption('damagedMajority');
+    world.recordExemption('corruptMajority');
     for (let round = 0; round < 20; round++) {
       if (round === 10)
         for (const machine of machines) this.#cluster.killAndRestart(machine, this.#rng);

@@ -52,7 +52,7 @@ export class ElectionChecker {
   recordLostPacket(from: Machine | undefined, to: Machine | undefined, delayMs: number): void {
     if (from !== this.leader || !to?.process?.member) return;
     // The follower's timer has already run for a keep-alive interval, which is up to a third of the timeout.
-    if (delayMs < (2 / 3) * to.process.member.replica.patienceMs()) return;
+    if (delayMs < (2 / 3) * to.process.member.replica.responseTimeoutMs()) return;
     // The pre-vote takes at most as long as the retransmission.
     this.#delayedUntilMs.set(to, this.#world.clock.now() + 2 * delayMs);
   }

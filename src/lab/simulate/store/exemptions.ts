@@ -35,7 +35,7 @@ export const exemptions = {
   failedWrite: 'a member exits after EIO from a write or a sync',
   failedRead: 'startup fails after EIO from a read',
   unreadableLeaders: 'several successive leaders step down, because reads fail on all disks',
-  damagedMajority: 'the final audit is skipped because a majority is corrupted',
+  corruptMajority: 'the final audit is skipped because a majority is corrupted',
   sparedJson:
     'JSON identity files are exempt from corruption if the member is the only one, new or already corrupted',
   unknownDirectory:

@@ -31,7 +31,7 @@ export class RetransmissionCheck {
     const packet = decodePacket(message);
     // Skip link probes. Also skip a relayed message until its last hop, because a later hop may lose it, and the sender
     // must then resend it.
-    if (packet.kind === 'survey' || (packet.kind === 'relayed' && packet.path.length > 0)) return;
+    if (packet.kind === 'probe' || (packet.kind === 'relayed' && packet.path.length > 0)) return;
     const { type, outcome, id } = packet.payload;
     if (type === 'forwardResponse' && (outcome as Fields)['kind'] === 'refused')
       this.#refused.add(`forwarded command ${id} of ${to}`);

@@ -10,7 +10,10 @@ import { withRemedy } from '../../../common/system-remedy.ts';
 import type { Disk } from '../../../persistence/disk/disk.ts';
 import { lockHolderOf } from '../../../persistence/disk/node-disk.ts';
 import { identityFile } from '../../../persistence/identity.ts';
-import { corruptionOf, type FileDamage } from '../../../persistence/integrity/file-damage.ts';
+import {
+  corruptionOf,
+  type FileCorruption,
+} from '../../../persistence/integrity/file-corruption.ts';
 import { StoreRefusal } from '../../../persistence/refusal.ts';
 import { type Examination, examineStore } from '../../../persistence/repair/examine.ts';
 import { repairStore } from '../../../persistence/repair/repair.ts';
@@ -83,7 +86,7 @@ export async function walCommand(args: readonly string[]): Promise<number> {
 }
 
 /** Reports corruption that makes further examination impossible, such as an unreadable file. */
-function printUnreadable(corruption: FileDamage, args: readonly string[]): number {
+function printUnreadable(corruption: FileCorruption, args: readonly string[]): number {
   const finding = {
     problem: 'damaged',
     file: corruption.where,

@@ -5,7 +5,10 @@ import { join, relative } from 'node:path';
 import { examineState, stateFile } from '../../../cluster/identity/index.ts';
 import type { Disk } from '../../../persistence/disk/disk.ts';
 import type { Identity } from '../../../persistence/identity.ts';
-import { corruptionOf, type FileDamage } from '../../../persistence/integrity/file-damage.ts';
+import {
+  corruptionOf,
+  type FileCorruption,
+} from '../../../persistence/integrity/file-corruption.ts';
 import type { Corruption } from '../../../persistence/log/log-reading.ts';
 import { examineStore } from '../../../persistence/repair/examine.ts';
 import { nodeDisk } from '../../lsm/index.ts';
@@ -19,7 +22,7 @@ import { realFiles } from '../../server/directory/text-files.ts';
 import { type ExaminationWithTables, examineTables } from './wal-tables.ts';
 
 export interface DirectoryExamination extends ExaminationWithTables {
-  /** Damage to files that the next startup rewrites. */
+  /** Corruption to files that the next startup rewrites. */
   readonly harmless: readonly Corruption[];
   /** Whether the directory belongs to a member of the store. */
   readonly isStoreMember: boolean;
@@ -81,7 +84,7 @@ export async function examineDirectory(disk: Disk): Promise<DirectoryExamination
   return { ...examination, findings, harmless, isStoreMember, memberCount };
 }
 
-function findingOf({ where, what }: FileDamage, directory: string): Corruption {
+function findingOf({ where, what }: FileCorruption, directory: string): Corruption {
   const [, file = where, byte] = /^(.*), byte (\d+)$/.exec(where) ?? [];
   const offset = byte === undefined ? null : Number(byte);
   return { problem: 'damaged', file: relative(directory, file), offset, what };

@@ -1,6 +1,6 @@
 /** The output of `raftwright wal inspect --json`: one object per line, with a `kind`. */
 
-import { problemText } from '../../../persistence/integrity/file-damage.ts';
+import { problemText } from '../../../persistence/integrity/file-corruption.ts';
 import type { Corruption, RecordLocation } from '../../../persistence/log/log-reading.ts';
 import type { LogRecord } from '../../../persistence/log/log-record.ts';
 import type { OpaqueCommand } from '../../../persistence/repair/opaque-command.ts';
@@ -35,7 +35,7 @@ export function examinationJson(
   ].map((value) => JSON.stringify(value));
 }
 
-/** The JSON for a store that is too damaged to examine. */
+/** The JSON for a store that is too corrupt to examine. */
 export const unreadableJson = (finding: Corruption): string =>
   JSON.stringify({ kind: 'store', isSound: false, findings: [withMessage(finding)] });
 

@@ -7,7 +7,7 @@ import { bareSetting, phrase, setting, type Text } from '../../../common/phrase.
 import { whenSafeToReplace } from '../../../common/replacement-advice.ts';
 import { systemCodeOf } from '../../../common/system-remedy.ts';
 import { isDiskFull } from '../../../persistence/disk/disk.ts';
-import { corruptionOf } from '../../../persistence/integrity/file-damage.ts';
+import { corruptionOf } from '../../../persistence/integrity/file-corruption.ts';
 import { TempFileError } from '../backup/temp-file.ts';
 import { remedyFor } from '../log/failed-tasks.ts';
 import type { Problem } from '../log/problems.ts';

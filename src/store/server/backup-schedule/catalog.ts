@@ -38,7 +38,7 @@ export interface CatalogOptions {
   readonly pause: () => Promise<void> | null;
 }
 
-const isDamaged = ({ check }: Entry): boolean => check?.isValid === false;
+const isCorrupt = ({ check }: Entry): boolean => check?.isValid === false;
 
 export class Catalog {
   readonly #options: CatalogOptions;
@@ -54,7 +54,7 @@ export class Catalog {
     this.#options = options;
   }
 
-  /** The newest backup, even if it is damaged. */
+  /** The newest backup, even if it is corrupt. */
   get newest(): NamedBackup | undefined {
     return this.#entries[0];
   }
@@ -68,7 +68,7 @@ export class Catalog {
   /** The paths of the backups that failed checksum verification. */
   get damaged(): string[] {
     const { path } = this.#options.directory;
-    return this.#entries.filter(isDamaged).map(({ name }) => join(path, name));
+    return this.#entries.filter(isCorrupt).map(({ name }) => join(path, name));
   }
 
   /**

@@ -48,7 +48,7 @@ export interface LoadOptions {
   readonly sortBytes: number;
 }
 
-/** @throws BoltError or ProtobufError when the backup is damaged, EngineFault, or the file system's error */
+/** @throws BoltError or ProtobufError when the backup is corrupt, EngineFault, or the file system's error */
 export async function loadBackup(backup: Backup, options: LoadOptions): Promise<RestoredState> {
   const files = new MachineEngine(nodeDisk(options.directory), restoreEngineOptions);
   try {

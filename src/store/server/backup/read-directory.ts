@@ -44,7 +44,7 @@ export async function checkIsDataDirectory(path: string): Promise<void> {
  * committed, because they may contain acknowledged writes.
  *
  * @param directory the directory in which to create the new storage engine's files
- * @throws StoreRefusal or EngineFault when the directory is damaged or in use
+ * @throws StoreRefusal or EngineFault when the directory is corrupt or in use
  */
 export async function readDirectory(
   disk: Disk,

@@ -14,7 +14,7 @@ export interface BackupSummary {
   readonly databaseBytes: number;
 }
 
-/** @throws BoltError or ProtobufError when the backup is damaged */
+/** @throws BoltError or ProtobufError when the backup is corrupt */
 export async function summarizeBackup(
   backup: Backup,
   onProgress: OnProgress,

@@ -7,7 +7,10 @@ import { type ClusterRecord, readState, stateFile } from '../../../cluster/ident
 import { joinPhrases, phrase } from '../../../common/phrase.ts';
 import { PhrasedError } from '../../../common/phrased-error.ts';
 import { type Identity, identityFile, readIdentity } from '../../../persistence/identity.ts';
-import { type FileDamage, missingText } from '../../../persistence/integrity/file-damage.ts';
+import {
+  type FileCorruption,
+  missingText,
+} from '../../../persistence/integrity/file-corruption.ts';
 import { TimerScope } from '../../../replica/timer-scope.ts';
 import type { MemberFlags } from '../config/flags.ts';
 import { hostOf, isSecure } from '../config/urls.ts';
@@ -209,12 +212,12 @@ interface MetadataFiles {
   readonly record: ClusterRecord | null;
 }
 
-/** Finds damage that shows only when members.json, store.json and cluster.json are compared. */
+/** Finds corruption that shows only when members.json, store.json and cluster.json are compared. */
 export function findMetadataCorruption(
   dataDir: string,
   { stored, identity, record }: MetadataFiles,
-): FileDamage | null {
-  const corruption = (file: string, what: string): FileDamage => ({
+): FileCorruption | null {
+  const corruption = (file: string, what: string): FileCorruption => ({
     where: join(dataDir, file),
     what,
   });
@@ -288,7 +291,7 @@ function checkDirectoryOwner({ node, addresses, published }: Bootstrap, flags: M
 /**
  * Reads members.json. Returns null if the file does not exist.
  *
- * @throws StoreRefusal when the file is damaged
+ * @throws StoreRefusal when the file is corrupt
  */
 export function readBootstrap(
   { dataDir }: Pick<MemberFlags, 'dataDir'>,

@@ -38,7 +38,10 @@ export function waitUntilReady(member: Member, clock: Clock): Promise<void> {
     const cancel = clock.every(pollMs, () => {
       if (member.outage === 'diskFull') return end();
       if (replica.leader !== null) leaderSeenAtMs = clock.now();
-      if (clock.now() - leaderSeenAtMs >= Math.max(minLeaderWaitMs, 2 * replica.patienceMs()))
+      if (
+        clock.now() - leaderSeenAtMs >=
+        Math.max(minLeaderWaitMs, 2 * replica.responseTimeoutMs())
+      )
         end();
     });
     void catchUp(member, clock).then(end);

@@ -4,7 +4,7 @@ import { bindingOf, Guard, isUnused, type Standing } from '../../../cluster/iden
 import type { TcpObserver } from '../../../cluster/transport/index.ts';
 import { messageOf } from '../../../common/message-of.ts';
 import { systemRemedy } from '../../../common/system-remedy.ts';
-import type { Disk, FileDamage } from '../../../persistence/index.ts';
+import type { Disk, FileCorruption } from '../../../persistence/index.ts';
 import type { RaftStatus } from '../../../raft/index.ts';
 import type { Cancel, Clock } from '../../../replica/index.ts';
 import type { MemberFlags } from '../config/flags.ts';
@@ -174,7 +174,7 @@ export class Peers {
    * Returns a corruption report if a hash check found that this member's keys differ from the majority's, and null
    * otherwise. Also returns null as long as replacing this member's data would not clear its CORRUPT alarm.
    */
-  keyDivergence(): FileDamage | null {
+  keyDivergence(): FileCorruption | null {
     const member = this.#member;
     if (!member?.hasCaughtUp || !member.supports(commandKinds.renewal)) return null;
     this.#isCurrent ||=

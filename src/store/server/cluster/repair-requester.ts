@@ -98,7 +98,7 @@ async function networkOf(
   return wrapNetwork?.(network) ?? network;
 }
 
-/** Null if members.json is missing or damaged. */
+/** Null if members.json is missing or corrupt. */
 export function intactBootstrap(flags: MemberFlags, host: Host): Bootstrap | null {
   try {
     return readBootstrap(flags, host.files);

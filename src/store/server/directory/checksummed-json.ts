@@ -22,7 +22,7 @@ export function stringifyWithChecksum(fields: object, indent = 0): string {
 /**
  * Verifies the checksum of a file's contents, and parses them.
  *
- * @throws StoreRefusal when it is damaged
+ * @throws StoreRefusal when it is corrupt
  */
 export function parseWithChecksum(
   path: string,

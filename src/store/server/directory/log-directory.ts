@@ -21,8 +21,8 @@ import { type Disk, nodeDisk } from '../../../persistence/index.ts';
 import {
   changedText,
   corruptionOf,
-  type FileDamage,
-} from '../../../persistence/integrity/file-damage.ts';
+  type FileCorruption,
+} from '../../../persistence/integrity/file-corruption.ts';
 import { DataError } from './data-error.ts';
 import {
   hasStore,
@@ -42,7 +42,7 @@ export const logPointer = 'log-directory';
 /** A file in the WAL directory that contains the path of the data directory. */
 export const dataPointer = 'data-directory';
 
-/** Reads a pointer file. Null if it is missing or damaged; a start with `--wal-dir` then rewrites it. */
+/** Reads a pointer file. Null if it is missing or corrupt; a start with `--wal-dir` then rewrites it. */
 function readPointer(
   directory: string,
   name: string,
@@ -55,7 +55,7 @@ function readPointer(
 function readPathOrCorruption(
   file: string,
   files: Pick<TextFiles, 'read'>,
-): string | FileDamage | null {
+): string | FileCorruption | null {
   try {
     const text = files.read(file);
     if (text === null) return null;
@@ -75,7 +75,7 @@ function readPathOrCorruption(
 export function findPointerCorruption(
   dataDir: string,
   walDir: string | null = readPointer(dataDir, logPointer),
-): FileDamage[] {
+): FileCorruption[] {
   const files = [
     join(dataDir, logPointer),
     ...(walDir === null ? [] : [join(walDir, dataPointer)]),

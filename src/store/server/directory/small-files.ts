@@ -1,12 +1,12 @@
-/** Caches the small text files of a running member, so that the scrubber can rewrite a damaged one. */
+/** Caches the small text files of a running member, so that the scrubber can rewrite a corrupt one. */
 
 import {
   changedText,
   corruptionOf,
-  type FileDamage,
+  type FileCorruption,
   missingText,
   type ScrubStep,
-} from '../../../persistence/integrity/file-damage.ts';
+} from '../../../persistence/integrity/file-corruption.ts';
 import type { TextFiles } from './text-files.ts';
 
 export class SmallFiles implements TextFiles {
@@ -65,7 +65,7 @@ export class SmallFiles implements TextFiles {
     }
   }
 
-  #readOrCorruption(path: string): string | FileDamage {
+  #readOrCorruption(path: string): string | FileCorruption {
     try {
       return this.#files.read(path) ?? { where: path, what: missingText };
     } catch (error) {

@@ -8,7 +8,7 @@ import { createDirectory } from '../../../persistence/disk/node-disk.ts';
 import { privateFileMode } from '../../../persistence/disk/private-files.ts';
 import { rename } from '../../../persistence/disk/windows-files.ts';
 import { StoreRefusal } from '../../../persistence/index.ts';
-import { classifyReadError } from '../../../persistence/integrity/file-damage.ts';
+import { classifyReadError } from '../../../persistence/integrity/file-corruption.ts';
 import { replaceFile } from './files.ts';
 
 export interface TextFiles {
@@ -20,7 +20,7 @@ export interface TextFiles {
   read(path: string): string | null;
   /** Replaces a file atomically and durably. */
   replace(path: string, text: string): void;
-  /** Like `replace`, but without a sync. A crash may leave the file damaged. */
+  /** Like `replace`, but without a sync. A crash may leave the file corrupt. */
   replaceUnsynced(path: string, text: string): Promise<void>;
   createDirectory(path: string): Promise<void>;
 }

@@ -19,8 +19,8 @@ export interface MemberView extends MemberHealth {
   readonly known: KnownMember;
   readonly report: Report | undefined;
   readonly predatesReports: boolean;
-  /** The damage that the member reports, or last reported to another member. Empty if there is none. */
-  readonly damage: string;
+  /** The corruption that the member reports, or last reported to another member. Empty if there is none. */
+  readonly corruption: string;
   /** Whether any other member has an open connection to this one. */
   readonly isConnected: boolean;
   /** Whether the member lacks entries that were committed some seconds ago. */
@@ -137,7 +137,7 @@ function memberViewOf(
     known,
     report,
     isConnected,
-    damage: (report ? views[0] : views.find(({ damage }) => damage))?.damage ?? '',
+    corruption: (report ? views[0] : views.find(({ damage }) => damage))?.damage ?? '',
     predatesReports: predatesReports(versionInfo),
     isLagging: isLogBehind || (index !== undefined && index < primaryReport.earlierCommitIndex),
     isWorking: leaderReport

@@ -116,8 +116,8 @@ export function corruptionFindings(
   // Discard the members' alarm warnings as duplicates. `quotaFindings` already reports NOSPACE.
   takeProblems(({ kind }) => kind === 'alarm');
   return members.flatMap((member): Finding[] => {
-    const { name, ID, known, damage, state } = member;
-    if (!known.isCorrupt && damage === '') return [];
+    const { name, ID, known, corruption, state } = member;
+    if (!known.isCorrupt && corruption === '') return [];
     const [ownReports] = takeProblems((it) => it.kind === 'damage' && it.name === name);
     const severity = 'attention';
     if (known.isCorrupt) {
@@ -136,7 +136,7 @@ export function corruptionFindings(
       `${name} is damaged, and ${state === 'up' ? 'is not ready' : 'does not participate'}`;
     const defaultRemedy =
       'check its disk ("dmesg"). With --rejoin, it repairs itself as soon as an intact majority approves. Its log says what it is waiting for';
-    return [{ severity, what, cause: damage, remedy: ownReports?.remedy ?? defaultRemedy }];
+    return [{ severity, what, cause: corruption, remedy: ownReports?.remedy ?? defaultRemedy }];
   });
 }
 

@@ -68,7 +68,7 @@ export function unreachableFindings(
   takeProblems: TakeProblems,
 ): Finding[] {
   // Skip corrupt members, which `corruptionFindings` reports.
-  const absent = members.filter(({ state, damage }) => state !== 'up' && damage === '');
+  const absent = members.filter(({ state, corruption }) => state !== 'up' && corruption === '');
   return absent.map((member): Finding => {
     const problems = takeProblems((problem) => isAbout(member, problem));
     const removal = `"raftwright ctl member remove ${hexIdOf(member)}"`;

@@ -78,7 +78,10 @@ export class Reporter {
   /** The response timeout for the slowest peer, in milliseconds. */
   get responseTimeoutMs(): number {
     const { member } = this.#options;
-    return Math.max(0, ...nodesOf(member).map((node) => member.replica.patienceMs(asNodeId(node))));
+    return Math.max(
+      0,
+      ...nodesOf(member).map((node) => member.replica.responseTimeoutMs(asNodeId(node))),
+    );
   }
 
   report(): Report {
@@ -165,7 +168,7 @@ export class Reporter {
     const { replica } = this.#options.member;
     return peers.some(
       ({ peer, ticksSinceContact }) =>
-        peer === node && ticksSinceContact * defaultTickMs < 2 * replica.patienceMs(peer),
+        peer === node && ticksSinceContact * defaultTickMs < 2 * replica.responseTimeoutMs(peer),
     );
   }
 

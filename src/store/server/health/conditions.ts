@@ -64,7 +64,7 @@ export interface HealthInputs {
   readonly flags: MemberFlags;
   readonly peers: Pick<Peers, 'guard' | 'nameOf' | 'isReachable' | 'isRenewalDue'>;
   readonly leadership: Pick<Leadership, 'flapping'>;
-  readonly files: Pick<FileMonitor, 'damaged' | 'unreadable'>;
+  readonly files: Pick<FileMonitor, 'corruptionStatus' | 'unreadable'>;
   readonly logDisk: LogDiskMonitor;
   readonly stalls: Pick<
     StallDetector,
@@ -103,7 +103,7 @@ export const conditions: { readonly [key: string]: ConditionCheck } = {
 
   leader({ member, status, peers }) {
     if (status.leader !== null) return null;
-    const logDelayMs = Math.max(graceMs, 4 * member.replica.patienceMs());
+    const logDelayMs = Math.max(graceMs, 4 * member.replica.responseTimeoutMs());
     return { ...noLeaderProblem(status, peers), failedCheck: 'linearizable_read', logDelayMs };
   },
 
@@ -178,11 +178,11 @@ export const conditions: { readonly [key: string]: ConditionCheck } = {
     },
 
   damage({ member, flags, files, peers }) {
-    if (files.damaged === null) return null;
+    if (files.corruptionStatus === null) return null;
     const keepsServing =
       peers.guard.isCorruptionWidespread && !member.machine.roster.corrupt.has(member.node);
     return {
-      ...corruptProblem(files.damaged, flags),
+      ...corruptProblem(files.corruptionStatus, flags),
       ...(keepsServing && {
         what: 'this member is damaged, but keeps serving because no voter is intact',
       }),
@@ -191,7 +191,7 @@ export const conditions: { readonly [key: string]: ConditionCheck } = {
     };
   },
 
-  consent: ({ files }) => files.damaged && awaitingApprovalProblem(files.damaged),
+  consent: ({ files }) => files.corruptionStatus && awaitingApprovalProblem(files.corruptionStatus),
 
   /**
    * Another member reports corruption. This raises the alarm but logs nothing, because that member logs the warning.

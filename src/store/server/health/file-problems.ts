@@ -11,7 +11,7 @@ import { phrase, raftwright, rejoinSetting, type Text } from '../../../common/ph
 import { whenSafeToReplace } from '../../../common/replacement-advice.ts';
 import { shellQuote } from '../../../common/shell-quote.ts';
 import type { ReadError } from '../../../persistence/disk/read-error.ts';
-import { corruptionText } from '../../../persistence/integrity/file-damage.ts';
+import { corruptionText } from '../../../persistence/integrity/file-corruption.ts';
 import type { MemberFlags } from '../config/flags.ts';
 import type { Problem } from '../log/problems.ts';
 
@@ -45,11 +45,11 @@ export function remedyOf(repairability: Repairability, flags: MemberFlags): Text
 }
 
 export const corruptProblem = (
-  { damage, repairability }: CorruptionStatus,
+  { corruption, repairability }: CorruptionStatus,
   flags: MemberFlags,
 ): Problem => ({
   what: 'this member is damaged, and is not ready',
-  cause: corruptionText(damage),
+  cause: corruptionText(corruption),
   remedy: remedyOf(repairability, flags),
 });
 

@@ -34,7 +34,7 @@ export class Health {
     let fullMs = 0;
     clock.every(pollMs, () => {
       const status = member.replica.status();
-      logDisk.poll(status, member.replica.patienceMs());
+      logDisk.poll(status, member.replica.responseTimeoutMs());
       stalls.poll(status);
       this.evaluate();
       const { successors } = reports;
@@ -100,7 +100,7 @@ export class Health {
     );
     if (successor === undefined || clock.now() < this.#nextTransferMs) return;
     // Rate-limit transfers, because each attempt blocks writes for up to one election timeout.
-    this.#nextTransferMs = clock.now() + 4 * member.replica.patienceMs();
+    this.#nextTransferMs = clock.now() + 4 * member.replica.responseTimeoutMs();
     const peer = peers.nameOf(successor);
     log('info', `transferring leadership, because ${reason}`, { peer });
     if (candidates !== undefined) member.thresholds.onMode?.('a full leader hands over');

@@ -146,7 +146,8 @@ function routeOf(
         });
       };
     case '/recent':
-      return () => json(200, recent.samplesAfter(query.get('life'), Number(query.get('after'))));
+      return () =>
+        json(200, recent.samplesAfter(query.get('incarnation'), Number(query.get('after'))));
     case '/':
       return () => {
         if (!flags?.hasGateway) return text(200, 'see /metrics, /health, /livez and /readyz\n');
@@ -219,7 +220,7 @@ async function hasReadFailed(member: Member, health: Health): Promise<boolean> {
   if (health.readinessBlockers.some(({ failedCheck }) => failedCheck === 'linearizable_read'))
     return false;
   return new Promise((resolve) => {
-    const timeoutMs = Math.max(healthTimeoutMs, 2 * member.replica.patienceMs());
+    const timeoutMs = Math.max(healthTimeoutMs, 2 * member.replica.responseTimeoutMs());
     const call = { timeoutMs, fail: () => resolve(true) };
     queryAfterRestore(member, () => resolve(false), call);
   });

@@ -76,7 +76,12 @@ export class RecentMetrics {
     const moments = this.#samples.filter(
       (sample) => incarnation !== this.#incarnation || sample.atMs > atMs,
     );
-    return { life: this.#incarnation, nowMs: this.#clock.now(), bounds: this.#bounds, moments };
+    return {
+      incarnation: this.#incarnation,
+      nowMs: this.#clock.now(),
+      bounds: this.#bounds,
+      moments,
+    };
   }
 
   #sample(): void {

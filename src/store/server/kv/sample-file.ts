@@ -2,7 +2,10 @@
 
 import { join } from 'node:path';
 import { isDiskFull } from '../../../persistence/disk/disk.ts';
-import { corruptionOf, type FileDamage } from '../../../persistence/integrity/file-damage.ts';
+import {
+  corruptionOf,
+  type FileCorruption,
+} from '../../../persistence/integrity/file-corruption.ts';
 import { parseWithChecksum, stringifyWithChecksum } from '../directory/checksummed-json.ts';
 import { samplesFile } from '../directory/files.ts';
 import { realFiles, type TextFiles } from '../directory/text-files.ts';
@@ -17,7 +20,7 @@ export class SampleFile {
   readonly #files: TextFiles;
   readonly #path: string;
   readonly #cluster: () => string | null;
-  readonly #onCorruption: (corruption: FileDamage) => void;
+  readonly #onCorruption: (corruption: FileCorruption) => void;
   #isSaving = false;
 
   /** @param cluster returns the cluster ID. Samples from another cluster are ignored */
@@ -25,9 +28,9 @@ export class SampleFile {
     directory: string,
     cluster: () => string | null,
     files: TextFiles = realFiles,
-    onDamage: (corruption: FileDamage) => void = () => {},
+    onCorruption: (corruption: FileCorruption) => void = () => {},
   ) {
-    this.#onCorruption = onDamage;
+    this.#onCorruption = onCorruption;
     this.#files = files;
     this.#path = join(directory, samplesFile);
     this.#cluster = cluster;

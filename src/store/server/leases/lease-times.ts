@@ -147,7 +147,7 @@ export class LeaseTimes {
         for (const { fail } of requests) fail(apiError(leader === null ? 'noLeader' : 'timedOut'));
       } else if (leader !== null && (term !== last.term || nowMs >= last.resendAtMs)) {
         // Allow for the leader's own quorum round trip, but resend a lost request well before its deadline.
-        const responseTimeoutMs = member.replica.measures(leader)?.patienceMs ?? 0;
+        const responseTimeoutMs = member.replica.measures(leader)?.responseTimeoutMs ?? 0;
         const waitMs = Math.min(2 * responseTimeoutMs, member.timeoutMs / 3);
         last = { term, resendAtMs: nowMs + Math.max(minResendMs, waitMs) };
         this.#send(leader, leaseMessage.create({ number, isRenewal, ids, term }));

@@ -33,7 +33,7 @@ function codeOf(error: unknown): string {
 /** @param directory the data directory */
 export function failureOf(error: unknown, directory: string): Failure {
   const code = codeOf(error);
-  // The operator needs the same advice for a damaged table as for a damaged log.
+  // The operator needs the same advice for a corrupt table as for a corrupt log.
   if (isStorageError(error) && error.problem !== 'closed') {
     const { problem, where, what, cause } = error;
     return { code, text: refusalText(problem, where, what, directory, cause) };

@@ -8,7 +8,7 @@
 import { messageOf } from '../../../common/message-of.ts';
 import { systemCodeOf, systemRemedy } from '../../../common/system-remedy.ts';
 import { readErrorOf } from '../../../persistence/disk/read-error.ts';
-import { corruptionOf } from '../../../persistence/integrity/file-damage.ts';
+import { corruptionOf } from '../../../persistence/integrity/file-corruption.ts';
 import { haltReasonOf } from '../../../replica/applier.ts';
 import type { Clock } from '../../../replica/index.ts';
 import type { Problems } from './problems.ts';

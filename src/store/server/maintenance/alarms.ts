@@ -82,7 +82,7 @@ export function alarmMethod(member: Member, options: AlarmOptions): Method {
         : matchingAlarms().find((alarm) => alarm.node === node)?.name;
       if (node === undefined || !name) return reply([]);
       const isReplaced = name === 'CORRUPT';
-      // An alarm caused by a damaged file cannot be disarmed; it clears when the damage is repaired.
+      // An alarm caused by a corrupt file cannot be disarmed; it clears when the corruption is repaired.
       if (isReplaced && !machine.roster.corrupt.has(node)) return reply([]);
       const renewal: MemberRenewal = { node, peerURLs: null, isReplaced, disarmed: name };
       // Drop the client's identity, because `renewal` is an internal command, which must not carry a user.

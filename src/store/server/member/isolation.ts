@@ -22,7 +22,10 @@ export class Isolation {
     let leaderlessMs = 0;
     clock.every(pollMs, () => {
       leaderlessMs = member.replica.leader === null ? leaderlessMs + pollMs : 0;
-      const limitMs = Math.max(minLeaderlessMs, isolationTimeouts * member.replica.patienceMs());
+      const limitMs = Math.max(
+        minLeaderlessMs,
+        isolationTimeouts * member.replica.responseTimeoutMs(),
+      );
       const isIsolated = leaderlessMs > limitMs || member.outage !== null;
       this.isIsolated = isIsolated;
       // Iterate over a copy, because a callback may register its call again.

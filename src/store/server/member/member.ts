@@ -173,7 +173,7 @@ export class Member {
 
   /** The request timeout, in milliseconds. As in etcd, it allows for two elections. */
   get timeoutMs(): number {
-    return Math.max(requestTimeoutMs, queueAndDiskMs + 2 * this.replica.patienceMs());
+    return Math.max(requestTimeoutMs, queueAndDiskMs + 2 * this.replica.responseTimeoutMs());
   }
 
   #waitOf({ timeoutMs, elapsedMs = 0 }: RequestContext): WriteTimeouts {
@@ -348,7 +348,7 @@ export class Member {
     throw apiError(hasToken === undefined ? 'userEmpty' : 'invalidToken');
   }
 
-  /** Whether this member has the alarm CORRUPT: one of its files is damaged, or its keys differ from the majority's. */
+  /** Whether this member has the alarm CORRUPT: one of its files is corrupt, or its keys differ from the majority's. */
   isCorrupt(): boolean {
     return this.machine.roster.corrupt.has(this.node) || this.corruptionOf(this.node) !== null;
   }

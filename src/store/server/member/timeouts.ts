@@ -5,7 +5,7 @@ import type { Member } from './member.ts';
 
 /** How long a quorum may take to answer, in milliseconds. It is at least a second, because processes stall. */
 export const quorumWaitMs = ({ replica }: Pick<Member, 'replica'>): number =>
-  Math.max(1000, replica.patienceMs());
+  Math.max(1000, replica.responseTimeoutMs());
 
 /** The usual round trip to the farthest member, in milliseconds. */
 export function roundTripMs({ replica }: Pick<Member, 'replica'>): number {

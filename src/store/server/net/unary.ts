@@ -2,7 +2,7 @@
 
 import { messageOf } from '../../../common/message-of.ts';
 import { readErrorOf } from '../../../persistence/disk/read-error.ts';
-import { corruptionOf, corruptionText } from '../../../persistence/integrity/file-damage.ts';
+import { corruptionOf, corruptionText } from '../../../persistence/integrity/file-corruption.ts';
 import { apiError } from '../../api/errors.ts';
 import { RefusedRequest } from '../../mvcc/requests.ts';
 import type { Method, StreamCall, UnaryCall } from '../../rpc/grpc/server.ts';

@@ -37,7 +37,7 @@ const stagingNames = {
   moving: 'new-cluster-moving.snapshot',
 } as const;
 
-/** @throws Error when the directory is damaged or in use. It is then unchanged */
+/** @throws Error when the directory is corrupt or in use. It is then unchanged */
 export async function forceNewCluster(flags: MemberFlags, log: Log): Promise<void> {
   const { dataDir, forcesNewCluster } = flags;
   if (forcesNewCluster === existsSync(join(dataDir, forceNewClusterMarker))) {

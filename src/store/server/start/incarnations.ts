@@ -10,7 +10,7 @@ import { formatSize } from '../../../common/format-size.ts';
 import { messageOf } from '../../../common/message-of.ts';
 import { phrase } from '../../../common/phrase.ts';
 import { systemErrorOf, systemRemedy } from '../../../common/system-remedy.ts';
-import { corruptionText } from '../../../persistence/integrity/file-damage.ts';
+import { corruptionText } from '../../../persistence/integrity/file-corruption.ts';
 import { TimerScope } from '../../../replica/timer-scope.ts';
 import type { Bootstrap } from '../cluster/bootstrap.ts';
 import {
@@ -165,5 +165,5 @@ async function quarantine(
   const folder = await host.corruptFiles(flags).quarantine(approval, kept);
   const what =
     'this member quarantined its damaged files, and is fetching a new copy from the others';
-  log('warn', what, { cause: approval.damage, folder });
+  log('warn', what, { cause: approval.corruption, folder });
 }

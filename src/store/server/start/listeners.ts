@@ -45,7 +45,7 @@ export class Listeners implements Frontend {
     const { flags, log, registry, ports } = this.#options;
     const { services, peers, clock, problems } = context;
     const recent = new RecentMetrics(registry, clock);
-    this.#electionTimeoutMs = () => context.member.replica.patienceMs();
+    this.#electionTimeoutMs = () => context.member.replica.responseTimeoutMs();
     let advertised = flags.advertiseClientUrls;
     for (const binding of ports.bindings) {
       const port = await this.#listen(binding, services.methods, context, recent);

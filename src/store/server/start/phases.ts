@@ -8,7 +8,7 @@ import { version } from '../../../common/version.ts';
 import {
   type Disk,
   type DiskObserver,
-  type FileDamage,
+  type FileCorruption,
   FileStore,
   type LogStore,
 } from '../../../persistence/index.ts';
@@ -86,7 +86,7 @@ export async function createStorage(
   const { flags, host, bootstrap } = setup;
   const { dataDir, thresholds } = flags;
   const files = createFileMonitor(setup, lifetime, lateBound);
-  const onDamage = (corruption: FileDamage): void => files.reportCorruption(corruption);
+  const onDamage = (corruption: FileCorruption): void => files.reportCorruption(corruption);
   const volumes = await openVolumes(flags, host, () => lateBound()?.services.space);
   const tablesDir = join(dataDir, stateDirectory);
   const diskOf = (path: string, observer?: DiskObserver, neverWaits = true): Disk => {

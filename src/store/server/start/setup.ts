@@ -35,7 +35,7 @@ export type LateBoundServices = () => ServiceLayer | null;
 
 /** The parts of a member that a `Frontend` uses to serve clients. */
 export interface FrontendContext extends ServiceLayer {
-  /** Only for the simulator, which inspects and damages the keyspace. */
+  /** Only for the simulator, which inspects and corrupts the keyspace. */
   readonly machine: StoreMachine;
   readonly clients: Clients;
   /** Resolves when the member may start accepting gRPC calls. */

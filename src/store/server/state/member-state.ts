@@ -10,7 +10,7 @@ import {
   type Disk,
   type Engine,
   EngineFault,
-  type FileDamage,
+  type FileCorruption,
   MachineEngine,
   type Receiving,
   type ScrubStep,
@@ -53,7 +53,7 @@ const urgentPace: Pace = { workMs: 4, restMs: 0 };
 /** Omitted thresholds take their default values. */
 export interface StateOptions extends Partial<Thresholds> {
   /** See `EngineOptions`. */
-  readonly onDamage?: (corruption: FileDamage) => void;
+  readonly onDamage?: (corruption: FileCorruption) => void;
   readonly onReadFailure?: (error: Error) => void;
   readonly announce?: EmitEvent;
   readonly loop?: EventLoop;

@@ -51,7 +51,7 @@ export interface EtcdReadOptions {
 /**
  * Checks the directory, and keeps its files open while `use` runs.
  *
- * @throws DataError when etcd runs, or its files are damaged or incomplete
+ * @throws DataError when etcd runs, or its files are corrupt or incomplete
  */
 export async function readEtcdDirectory<Result>(
   path: string,

@@ -99,7 +99,7 @@ export class EtcdLog {
    * Scans and verifies etcd's WAL segments.
    *
    * @param isGrowing whether etcd is running, in which case the last segment may end in a partly written record
-   * @throws DataError or ProtobufError when the log is damaged
+   * @throws DataError or ProtobufError when the log is corrupt
    */
   static async read(
     segments: readonly string[],

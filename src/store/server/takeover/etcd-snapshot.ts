@@ -50,7 +50,7 @@ interface TreeNode {
 export const paddedHex = (number: number): string => number.toString(16).padStart(16, '0');
 
 /**
- * Reads the newest snapshot. Like etcd, skips files that are missing or damaged.
+ * Reads the newest snapshot. Like etcd, skips files that are missing or corrupt.
  *
  * @param known the snapshots that the log has, the oldest first
  */
@@ -62,8 +62,8 @@ export function newestSnapshot(directory: string, known: readonly Position[]): E
       );
       if (found !== null) return { ...found, index };
     } catch (error) {
-      const isDamaged = error instanceof ProtobufError || error instanceof SyntaxError;
-      if (!isDamaged && (error as NodeJS.ErrnoException).code !== 'ENOENT') throw error;
+      const isCorrupt = error instanceof ProtobufError || error instanceof SyntaxError;
+      if (!isCorrupt && (error as NodeJS.ErrnoException).code !== 'ENOENT') throw error;
     }
   }
   return null;

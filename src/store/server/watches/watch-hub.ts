@@ -9,7 +9,7 @@
 
 import { messageOf } from '../../../common/message-of.ts';
 import { readErrorOf } from '../../../persistence/disk/read-error.ts';
-import { corruptionOf } from '../../../persistence/integrity/file-damage.ts';
+import { corruptionOf } from '../../../persistence/integrity/file-corruption.ts';
 import type { EventLoop } from '../../../replica/event-loop.ts';
 import type { Clock } from '../../../replica/index.ts';
 import {

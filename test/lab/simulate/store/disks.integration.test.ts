@@ -24,7 +24,7 @@ test('the store simulator detects members that approve a repair without verifyin
 
 test('the store simulator detects a member that repairs itself without approval from a majority', async (t) => {
   const requestRepair: Guard['requestRepair'] = function (this: Guard, onApproval) {
-    if (this.cluster !== null) onApproval({ damage: 'some damage', cluster: this.cluster });
+    if (this.cluster !== null) onApproval({ corruption: 'some damage', cluster: this.cluster });
   };
   t.mock.method(Guard.prototype, 'requestRepair', requestRepair);
   assert.match(await firstViolation(corruptMajorityPlan), approvalRule);

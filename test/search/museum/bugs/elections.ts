@@ -8,8 +8,8 @@ export const elections: readonly SeededBug[] = [
     title: 'pre-vote missing: a returning node deposes the leader',
     note: 'A node that was isolated has increased its term meanwhile. (Dissertation 9.6)',
     file: 'raft/elections.ts',
-    find: 'if (mayCampaign(state)) startElection(state);',
-    replace: 'if (mayCampaign(state)) startCampaign(state, false);',
+    find: 'if (mayCampaign(state)) startPreVote(state);',
+    replace: 'if (mayCampaign(state)) startElection(state, false);',
     caughtBy: { rules: 'prevote/rejoining-node-does-not-depose-the-leader', specification: '20' },
   },
   {

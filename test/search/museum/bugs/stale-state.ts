@@ -21,7 +21,7 @@ export const staleState: readonly SeededBug[] = [
     title: 'relayed messages of a restarted node are treated as duplicates',
     note: 'Every incarnation numbers its messages from 1, and the receivers have already seen those numbers.',
     file: 'replica/relaying/relaying-transport.ts',
-    find: 'this.#nextNumber = life * sequencesPerIncarnation;',
+    find: 'this.#nextNumber = incarnation * sequencesPerIncarnation;',
     replace: 'this.#nextNumber = 1;',
     caughtBy: {
       stories:

@@ -66,7 +66,7 @@ function setUp({ isNew = true, applyDelayMs = 0 } = {}) {
   const log: SubmittedBatch[] = [];
   const replica = {
     status: () => ({ currentTerm: 1 }),
-    patienceMs: () => 0,
+    responseTimeoutMs: () => 0,
     slowUntilMs: 0,
     machineLoad: { delayMs: applyDelayMs, ownBytesPerMs: 0 },
     submit: ({ command }: { command: Uint8Array }, timeoutMs: number, bytes: number) =>

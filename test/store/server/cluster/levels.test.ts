@@ -35,7 +35,7 @@ function createLeader() {
   const replica = {
     leader: 'a',
     status: () => status,
-    patienceMs: () => 0,
+    responseTimeoutMs: () => 0,
     machineLoad: { delayMs: 0, ownBytesPerMs: 0 },
     slowUntilMs: 0,
     submit: async ({ command }: { command: Uint8Array }) => ({

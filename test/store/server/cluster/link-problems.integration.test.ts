@@ -140,7 +140,7 @@ for (const maxVersion of ['TLSv1.2', 'TLSv1.3'] as const) {
   test(`a peer with an invalid certificate is still rejected when it resumes its session with ${maxVersion}`, async (t) => {
     const node = await nodeWith(t, { ...trusted, ca: trusted.cert });
     const { host, port } = parseAddress(node.address);
-    const names = { cluster: 'test', from: 'b', to: 'a', life: '', isDurable: true };
+    const names = { cluster: 'test', from: 'b', to: 'a', incarnation: '', isDurable: true };
     for (const certificate of [{}, untrusted]) {
       const options: ConnectionOptions = { ...certificate, maxVersion, rejectUnauthorized: false };
       for (const isResumed of [false, true]) {

@@ -52,7 +52,7 @@ class TestMember {
   }
 
   /** Corrupts a part of the WAL that the member has already read at startup. */
-  damage(): void {
+  corrupt(): void {
     const file = fs.openSync(join(this.directory, '0000000001.wal'), 'r+');
     fs.writeSync(file, 'rot', 300);
     fs.closeSync(file);
@@ -117,7 +117,7 @@ test('a corrupt leader transfers leadership, is not ready, and heals after a res
   );
   await put(a.port, 'kept');
   await until(async () => (await a.member?.leads(1000)) === true);
-  a.damage();
+  a.corrupt();
   await a.untilLogged(/is damaged, and is not ready.*0000000001\.wal.*start it with --rejoin/);
   assert.equal(await a.isReady(), false);
   await until(
@@ -140,8 +140,8 @@ test('if a repair reveals that a second member is corrupt, neither member quaran
   const unscrubbed = { ...rejoin, scrubPauseMs: 1e9 };
   await Promise.all([a.start(rejoin), b.start(unscrubbed), c.start(rejoin)]);
   await put(a.port, 'kept');
-  b.damage();
-  a.damage();
+  b.corrupt();
+  a.corrupt();
   await a.untilLogged(/to approve its repair.*n1 is damaged too/);
   assert.deepEqual([a.quarantineCount, b.quarantineCount], [0, 0]);
   await put(c.port, 'later');

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { corruptionOf } from '../../../../src/persistence/integrity/file-damage.ts';
+import { corruptionOf } from '../../../../src/persistence/integrity/file-corruption.ts';
 import { readBootstrap } from '../../../../src/store/server/cluster/bootstrap.ts';
 import { stringifyWithChecksum } from '../../../../src/store/server/directory/checksummed-json.ts';
 import { realFiles } from '../../../../src/store/server/directory/text-files.ts';

@@ -198,8 +198,14 @@ test('the doctor lists a corrupt member only once', () => {
 
 test('the doctor names a corrupt member and its file, even if that member only sends repair requests', () => {
   const damage = '/d/0000000001.wal, byte 7 is damaged: a record has changed';
-  const damageProblem = { ...problem('damage'), what: 'this member is damaged, and is not ready' };
-  const running = threeReports({ sees: { n2: { damage } } }, { n2: { problems: [damageProblem] } });
+  const corruptionProblem = {
+    ...problem('damage'),
+    what: 'this member is damaged, and is not ready',
+  };
+  const running = threeReports(
+    { sees: { n2: { damage } } },
+    { n2: { problems: [corruptionProblem] } },
+  );
   assert.deepEqual(outline(running), ['attention', 1, 'n2 is damaged, and is not ready']);
   const requestingRepair = ['n1', 'n3'].map((node) =>
     reportOf(node, { sees: { n2: { ...unreachable, damage } } }),

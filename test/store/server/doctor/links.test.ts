@@ -25,7 +25,13 @@ const linkOf = (from: string, to: string, overrides: Partial<Link> = {}): Link =
 /** The state of a link for some seconds. Null means that the peer is unresponsive. */
 type Phase = readonly [seconds: number, link: Partial<LinkMeasures> | null];
 
-const idle = { roundTripMs: 1, patienceMs: 2, waitingBytes: 0, backlogMs: 0, bytesPerSecond: null };
+const idle = {
+  roundTripMs: 1,
+  responseTimeoutMs: 2,
+  waitingBytes: 0,
+  backlogMs: 0,
+  bytesPerSecond: null,
+};
 
 /** The log of a member after its link has gone through these phases. */
 function logAfter(...phases: readonly Phase[]): string[] {

@@ -40,7 +40,7 @@ function setUp(electionMs = 1000) {
     corruptionOf: () => null,
     replica: {
       status: () => status,
-      patienceMs: () => electionMs,
+      responseTimeoutMs: () => electionMs,
       transferLeadership: (to: string) => transfers.push(to),
     },
   } as unknown as Member;
@@ -61,7 +61,10 @@ function setUp(electionMs = 1000) {
     peers,
     flags: parseMemberFlags([], {}),
     leadership: new Leadership({ ...recorder, peers }),
-    files: { damaged: null as CorruptionStatus | null, unreadable: null as ReadError | null },
+    files: {
+      corruptionStatus: null as CorruptionStatus | null,
+      unreadable: null as ReadError | null,
+    },
     logDisk: new LogDiskMonitor(recorder.clock),
     stalls: { isStalled: false, isAfterLeaderLoss: false, poll() {}, hasNoticeFrom: () => false },
     quota: new Quota(member, 100, { isShort: false }),
@@ -199,8 +202,8 @@ test('a member with corrupt or unreadable files reports not ready, unless the ot
   const { files, guard, health, failing } = setUp();
   files.unreadable = new ReadError('a.table', new Error('EIO'));
   assert.deepEqual([failing(), health.alarms], ['serializable_read', []]);
-  const damage = { where: 'b.table', what: 'its checksum is wrong' };
-  files.damaged = { damage, repairability: 'noOption', repairRequest: null };
+  const corruption = { where: 'b.table', what: 'its checksum is wrong' };
+  files.corruptionStatus = { corruption, repairability: 'noOption', repairRequest: null };
   assert.equal(failing(), 'serializable_read,data_corruption');
   guard.isCorruptionWidespread = true;
   assert.deepEqual([failing(), health.alarms], ['', [{ node: 'a', name: 'CORRUPT' }]]);

@@ -15,17 +15,17 @@ test('a member keeps five minutes of metric samples, and returns only those that
   const recent = new RecentMetrics(registry, clock);
   recent.start();
   await clock.advance(400_000);
-  const { life, nowMs, moments } = recent.samplesAfter(null, 0);
+  const { incarnation, nowMs, moments } = recent.samplesAfter(null, 0);
   assert.equal(moments.length, 300);
 
   for (const method of ['Range', 'Range', 'Put']) call(method, 0);
   call('Txn', 14);
   await clock.advance(1000);
 
-  const [only, ...others] = recent.samplesAfter(life, nowMs).moments;
+  const [only, ...others] = recent.samplesAfter(incarnation, nowMs).moments;
   assert.deepEqual(others, []);
   assert.deepEqual([only?.values.reads, only?.values.writes, only?.values.failures], [2, 1, 1]);
   assert.equal(only?.histograms.writeSeconds?.at(-1), 2);
-  assert.equal(recent.samplesAfter('an earlier life', nowMs).moments.length, 300);
+  assert.equal(recent.samplesAfter('an earlier incarnation', nowMs).moments.length, 300);
   assert.equal(readings, 0);
 });

@@ -52,7 +52,7 @@ class Service {
     const replica = {
       leader: 'a',
       status: () => ({ currentTerm: 1 }),
-      patienceMs: () => 0,
+      responseTimeoutMs: () => 0,
       machineLoad: { delayMs: 0, ownBytesPerMs: 0 },
       slowUntilMs: 0,
       submit: async ({ command, query }: { command?: Uint8Array; query: never }) => ({

@@ -44,7 +44,7 @@ class LaggingMember {
     const replica = {
       leader: 'b',
       status: () => ({ currentTerm: 1, appliedIndex: this.#appliedIndex }),
-      patienceMs: () => 0,
+      responseTimeoutMs: () => 0,
       machineLoad: { delayMs: 0, ownBytesPerMs: 0 },
       slowUntilMs: 0,
       submit: ({ command, query }: { command?: Uint8Array; query: (own: StoreMachine) => void }) =>

@@ -62,7 +62,7 @@ class Cluster {
     const parts = {
       status: () => ({ leader: this.#leader, currentTerm: this.#term, membership }),
       measures: () => null,
-      patienceMs: () => 140,
+      responseTimeoutMs: () => 140,
     };
     const replica = Object.defineProperty(parts, 'leader', { get: () => this.#leader });
     const query = (read: () => void): void => read();

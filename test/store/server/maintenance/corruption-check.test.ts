@@ -46,7 +46,7 @@ async function assertDetectsDivergence(
     const member = {
       loop,
       node,
-      replica: { leader: 'a', patienceMs: () => 140, status },
+      replica: { leader: 'a', responseTimeoutMs: () => 140, status },
       machine: { keys: keyspace, roster: new Roster() },
       command: (_: number, name: Uint8Array) => corrupt.push(Buffer.from(name).toString()),
     } as unknown as Member;
@@ -74,7 +74,7 @@ test('a leader skips the corruption check if it is the only member, or is still 
       node: 'a',
       replica: {
         leader: 'a',
-        patienceMs: () => 140,
+        responseTimeoutMs: () => 140,
         status: () => ({ membership: { voters, learners: [] } }),
       },
       machine: { keys: { revision: 1, view } },
@@ -98,7 +98,7 @@ test('a new corruption check does not start while a high-latency member may stil
   const member = {
     loop,
     node: 'a',
-    replica: { leader: 'a', patienceMs: () => 2000, status },
+    replica: { leader: 'a', responseTimeoutMs: () => 2000, status },
     machine: { keys: keyspaceInMemory() },
   } as unknown as Member;
   const requestTimes: number[] = [];
@@ -135,7 +135,7 @@ test('the corruption check runs soon after startup and then once per interval, a
   const names = ['a', 'b'];
   const replica = {
     leader: 'a' as string | null,
-    patienceMs: () => 140,
+    responseTimeoutMs: () => 140,
     status: () => ({ membership: { voters: names, learners: [] } }),
   };
   const requests: string[] = [];

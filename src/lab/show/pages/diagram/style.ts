@@ -3,10 +3,10 @@
 export const diagramStyle = `
 :root { --m-pre-vote: #b07d10; --m-vote: #d9600f; --m-append: #1f64c8; --m-heartbeat: #7b8794;
   --m-snapshot: #8460c4; --m-read: #0f8a8a; --m-forward: #5b7f2b; --m-order: #c2348f;
-  --m-survey: #a58a6b; --m-other: #8d6f6f; }
+  --m-probe: #a58a6b; --m-other: #8d6f6f; }
 @media (prefers-color-scheme: dark) { :root { --m-pre-vote: #dcb552; --m-vote: #ff934a;
   --m-append: #74a9ff; --m-heartbeat: #8794a3; --m-snapshot: #ad8cf0; --m-read: #45c4c0;
-  --m-forward: #9cc266; --m-order: #f07cc4; --m-survey: #a8947a; --m-other: #c0a3a3; } }
+  --m-forward: #9cc266; --m-order: #f07cc4; --m-probe: #a8947a; --m-other: #c0a3a3; } }
 body { max-width: 1760px; } [hidden] { display: none !important; }
 p { margin: .3rem 0; }
 .left-out { background: var(--mark); padding: .3rem .6rem; border-radius: .4rem; font-size: .9rem; }

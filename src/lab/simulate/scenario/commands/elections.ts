@@ -73,7 +73,7 @@ function finishProbing(world: World, campaign: Campaign): void {
   const maxTicks = (voters.length + outgoing.length) * settings.electionTimeoutTicks.max;
   for (let tick = 0; tick < maxTicks; tick++) {
     const { role } = node.raft.view;
-    if (role.kind !== 'preCandidate' || !role.isTrial) return;
+    if (role.kind !== 'preCandidate' || !role.isProbing) return;
     node.step({ kind: 'tick' });
     deliverKinds(world, campaign, preVoteKinds);
   }

@@ -61,7 +61,7 @@ export class Rates {
   }
 
   async #fetchRecent(): Promise<Recent | null> {
-    const path = `recent?life=${this.#incarnation}&after=${this.#latest?.atMs ?? 0}`;
+    const path = `recent?incarnation=${this.#incarnation}&after=${this.#latest?.atMs ?? 0}`;
     const response = await fetch(path, {
       signal: AbortSignal.timeout(timeoutMs),
       cache: 'no-store',
@@ -69,16 +69,19 @@ export class Rates {
     return response.ok ? ((await response.json()) as Recent) : null;
   }
 
-  #add({ life, nowMs, bounds, moments }: Recent): void {
+  #add({ incarnation, nowMs, bounds, moments }: Recent): void {
     const clockOffsetMs = Date.now() - nowMs;
     // Leave a gap in the plots if the member restarted, or if the clock offset jumped because the browser's or the
     // member's host was suspended or had its clock set.
-    if (life !== this.#incarnation || Math.abs(clockOffsetMs - this.#clockOffsetMs) > gapMs) {
+    if (
+      incarnation !== this.#incarnation ||
+      Math.abs(clockOffsetMs - this.#clockOffsetMs) > gapMs
+    ) {
       this.#breakLines();
       this.#clockOffsetMs = clockOffsetMs;
     }
-    if (life !== this.#incarnation) this.#latest = null;
-    this.#incarnation = life;
+    if (incarnation !== this.#incarnation) this.#latest = null;
+    this.#incarnation = incarnation;
     for (const moment of moments) {
       const atMs = moment.atMs + this.#clockOffsetMs;
       if (atMs - (this.#drawnMs ?? atMs) > gapMs) this.#breakLines();

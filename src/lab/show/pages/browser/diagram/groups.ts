@@ -99,9 +99,9 @@ export const groups: readonly Group[] = [
     isRoutine: false,
   },
   {
-    name: 'survey',
+    name: 'probe',
     label: 'link probes',
-    colour: '--m-survey',
+    colour: '--m-probe',
     dash: [1, 4],
     width: 1,
     head: 'barb',
@@ -129,7 +129,7 @@ const patterns: readonly (readonly [RegExp, string])[] = [
   [/snapshot/i, 'snapshot'],
   [/read_?index/i, 'read'],
   [/forward|proxy/i, 'forward'],
-  [/survey/i, 'survey'],
+  [/survey/i, 'probe'],
   [/timeout_?now|newer_?term|transfer/i, 'order'],
 ];
 

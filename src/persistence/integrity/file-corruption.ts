@@ -5,27 +5,27 @@ import { systemCodeOf } from '../../common/system-remedy.ts';
 import { isDiskError, ReadError } from '../disk/read-error.ts';
 
 /** File corruption: a file was modified or truncated, or is missing. */
-export interface FileDamage {
+export interface FileCorruption {
   /** The path of the file, and the position in it if that is known. */
   readonly where: string;
   /** What is wrong, as a sentence without its full stop. */
   readonly what: string;
 }
 
-const isDamage = (problem?: string): boolean => problem === 'damaged' || problem === 'missing';
+const isCorruption = (problem?: string): boolean => problem === 'damaged' || problem === 'missing';
 
 /**
  * Extracts the description of file corruption from an error or its causes, or returns null. Works for errors from both
  * the log store and the storage engine.
  */
-export function corruptionOf(error: unknown): FileDamage | null {
+export function corruptionOf(error: unknown): FileCorruption | null {
   if (!isError(error)) return null;
-  const { problem, where, what } = error as Partial<FileDamage> & { readonly problem?: string };
-  if (isDamage(problem) && where !== undefined && what !== undefined) return { where, what };
+  const { problem, where, what } = error as Partial<FileCorruption> & { readonly problem?: string };
+  if (isCorruption(problem) && where !== undefined && what !== undefined) return { where, what };
   return corruptionOf(error.cause);
 }
 
-export const corruptionText = ({ where, what }: FileDamage): string =>
+export const corruptionText = ({ where, what }: FileCorruption): string =>
   `${where} is damaged: ${what}`;
 
 export const missingText = 'the file is missing';
@@ -33,17 +33,17 @@ export const changedText = 'the file has changed since it was written';
 
 /** Formats the first part of a storage error message: the file and what is wrong with it. */
 export const problemText = (problem: string, where: string, what: string): string =>
-  isDamage(problem) ? corruptionText({ where, what }) : `${where}: ${what}`;
+  isCorruption(problem) ? corruptionText({ where, what }) : `${where}: ${what}`;
 
 /** One step of a scrub, the background integrity check of files in use. */
 export interface ScrubStep {
   /** The number of bytes read in this step. */
   readonly bytes: number;
   /** Set if this step found a corrupt file and rewrote it from memory. Describes the corruption. */
-  readonly repaired?: FileDamage;
+  readonly repaired?: FileCorruption;
 }
 
-type DamageErrorFactory = (problem: 'damaged' | 'missing', what: string) => Error;
+type CorruptionErrorFactory = (problem: 'damaged' | 'missing', what: string) => Error;
 
 /**
  * Classifies the error from reading a file that must exist.
@@ -53,7 +53,7 @@ type DamageErrorFactory = (problem: 'damaged' | 'missing', what: string) => Erro
 export function classifyReadError(
   path: string,
   error: unknown,
-  createError: DamageErrorFactory,
+  createError: CorruptionErrorFactory,
 ): unknown {
   const code = systemCodeOf(error);
   if (code === 'ENOENT') return createError('missing', missingText);
@@ -75,7 +75,7 @@ const maxReadAttempts = 8;
 export async function readWithRetries<Result>(
   path: string,
   read: () => Promise<Result>,
-  createError: DamageErrorFactory,
+  createError: CorruptionErrorFactory,
 ): Promise<Result> {
   for (let attempt = 1; ; attempt++) {
     try {

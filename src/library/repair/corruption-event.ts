@@ -1,5 +1,5 @@
 /** One step of a node's recovery from file corruption. */
-export interface DamageEvent {
+export interface CorruptionEvent {
   /**
    * - `found`: a file is corrupt. The message says whether the node heals itself, or what an operator must do.
    * - `waiting`: the node is waiting for an intact majority to approve the repair. The message says what is missing.

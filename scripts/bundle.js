@@ -51,8 +51,6 @@ const { outputFiles } = await build({
     'short-raft': 'course/raft.ts',
     'message-cost-thread': 'src/lab/run/harness/message-cost-thread.ts',
     'soak-worker': 'src/lab/simulate/raft/soak-worker.ts',
-    'store-soak-worker': 'src/lab/simulate/store/store-soak-worker.ts',
-    'member-preload': 'src/lab/run/store/preload.ts',
   },
   // An entry, or a command of `raftwright`, loads only the code that it needs.
   splitting: true,

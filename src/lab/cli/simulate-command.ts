@@ -17,14 +17,12 @@ import { simulationHeader } from '../simulate/raft/trace.ts';
 import { allDetectors } from '../simulate/raft/violation.ts';
 import { explainFailure } from '../simulate/shrinking/explain-failure.ts';
 import type { RunPlan } from '../simulate/shrinking/shrink-plan.ts';
-import { identityCommand } from './identity-command.ts';
 import { interruptible } from './interruptible.ts';
-import { libraryCommand } from './library-command.ts';
 import { ensureResultsDirectory } from './results-directory.ts';
+import { runRig } from './rigs.ts';
 import { parseSeeds } from './seed-flags.ts';
 import { runWithPages, writeSoakPages } from './simulation-pages.ts';
 import { SimulationSummary } from './simulation-summary.ts';
-import { isStoreSimulation, storeSimulationCommand } from './store-simulation-command.ts';
 
 export const simulateHelp: string = `Usage: raftwright simulate [--seed N | --seeds FROM..TO] [flags]
 
@@ -52,9 +50,8 @@ run on every machine.
       --json             print only the results, as one line of JSON; write no pages
       --store DIRECTORY  where failures and pages are written; default: store
 
-\`raftwright simulate --identity\` wipes, rolls back and clones nodes instead: see its --help.
-\`raftwright simulate --library\` runs startNode through upgrades and restores: see its --help.
-\`raftwright simulate --store\`, without a directory, runs whole clusters of the store: see its --help.
+In a clone of the repository, --identity, --library, and --store without a directory select
+simulators that test raftwright itself. Each has its own --help.
 
 A single run writes its pages to STORE/simulation/seed-N/: report.html, diagram.html, and
 counterexample.html when the history is not linearizable. Many runs write
@@ -79,10 +76,18 @@ interface SimulateFlags {
   readonly hasPages: boolean;
 }
 
+/**
+ * Whether `--store` appears without a value, which selects the key-value store simulator. `--store DIRECTORY` only sets
+ * the results directory.
+ */
+function isStoreSimulation(args: readonly string[]): boolean {
+  return args.some((arg, at) => arg === '--store' && (args[at + 1]?.startsWith('-') ?? true));
+}
+
 export async function simulateCommand(args: readonly string[]): Promise<number> {
-  if (args.includes('--identity')) return await identityCommand(args);
-  if (args.includes('--library')) return await libraryCommand(args);
-  if (isStoreSimulation(args)) return await storeSimulationCommand(args);
+  if (args.includes('--identity')) return await runRig('simulate --identity', args);
+  if (args.includes('--library')) return await runRig('simulate --library', args);
+  if (isStoreSimulation(args)) return await runRig('simulate --store', args);
   const flags = parse(args);
   if (flags === null) {
     process.stdout.write(simulateHelp);

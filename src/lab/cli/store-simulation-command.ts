@@ -44,14 +44,6 @@ Exit status: 0 all valid, 1 a run was invalid, 2 interrupted before all seeds ha
 254 invalid flags.
 `;
 
-/**
- * Whether `--store` appears without a value, which selects the key-value store simulator. `--store DIRECTORY` only sets
- * the results directory.
- */
-export function isStoreSimulation(args: readonly string[]): boolean {
-  return args.some((arg, at) => arg === '--store' && (args[at + 1]?.startsWith('-') ?? true));
-}
-
 export async function storeSimulationCommand(args: readonly string[]): Promise<number> {
   const { values } = parseFlags({
     args: [...args],

@@ -13,7 +13,7 @@ import { findProgram, splitCommandLine } from './find-program.ts';
 import { interruptible } from './interruptible.ts';
 import { ensureResultsDirectory } from './results-directory.ts';
 
-export const storeTestHelp: string = `Usage: raftwright test -w store [flags]
+const help = `Usage: raftwright test -w store [flags]
 
 Runs a cluster of the store under faults, with clients that read, write and watch, and with compactions
 and backups. Afterwards it checks that all responses are strictly serializable, that each range response
@@ -93,7 +93,7 @@ export async function storeTestCommand(args: readonly string[]): Promise<number>
     },
   });
   if (values.help) {
-    process.stdout.write(storeTestHelp);
+    process.stdout.write(help);
     return exitStatus.valid;
   }
   ensureResultsDirectory(values.store);

@@ -21,7 +21,7 @@ import { maxDrawnNodes } from '../show/runs/traced-cluster.ts';
 import { findProgram, splitCommandLine } from './find-program.ts';
 import { interruptible } from './interruptible.ts';
 import { ensureResultsDirectory } from './results-directory.ts';
-import { storeTestCommand } from './store-test-command.ts';
+import { runRig } from './rigs.ts';
 import { describeRun, printResult } from './test-summary.ts';
 import { parseWorkloadFlags, workloadFlagDefinitions } from './workload-flags.ts';
 
@@ -78,7 +78,7 @@ ${workloadList()}
       --seed N                seed of the random load, faults and latency; default: random
       --store DIRECTORY       default: store
 
-\`raftwright test -w store\` tests the networked store instead: see \`raftwright test -w store --help\`.
+In a clone of the repository, -w store tests raftwright's own store instead. It has its own --help.
 
 Flags of Maelstrom that the workload does not use are accepted and ignored. As under Maelstrom, a
 positional argument is passed to the node program, as if it came after --.
@@ -108,7 +108,7 @@ const isStoreTest = (args: readonly string[]): boolean =>
   );
 
 export async function testCommand(args: readonly string[]): Promise<number> {
-  if (isStoreTest(args)) return storeTestCommand(args);
+  if (isStoreTest(args)) return runRig('test -w store', args);
   const { options, testCount, isHelp } = parseTestFlags(args, print);
   if (isHelp) {
     process.stdout.write(testHelp);

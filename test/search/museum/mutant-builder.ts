@@ -119,7 +119,6 @@ export class MutantBuilder {
     for (const [program, file] of [
       ['raftwright', 'main'],
       ['raft-node', 'maelstrom/cli/raft-node'],
-      ['member-preload', 'lab/run/store/preload'],
     ]) {
       const text = `export * from '../src/${file}.js';\n`;
       writeFileSync(join(directory, `dist/programs/${program}.js`), text);

@@ -170,6 +170,23 @@ test('deep imports into the installed package are rejected', () => {
   }
 });
 
+test('in an installed package, the command of a test rig says that it needs a clone', () => {
+  for (const command of [
+    'simulate --identity',
+    'simulate --library',
+    'simulate --store',
+    'test -w store',
+  ]) {
+    const args = ['node_modules/.bin/raftwright', ...command.split(' ')];
+    const ended = spawnSync(process.execPath, args, { cwd: directory, encoding: 'utf8' });
+    assert.deepEqual([ended.status, ended.stdout], [254, ''], command);
+    assert.match(
+      ended.stderr,
+      new RegExp(`^raftwright \\w+: "${command}" .* needs a clone .*\\n$`),
+    );
+  }
+});
+
 deepTest('the installed commands run, and the installed node passes a test run', () => {
   const bin = (name: string): string => join('node_modules', '.bin', name);
   mkdirSync(join(directory, 'run'), { recursive: true });

@@ -5,6 +5,9 @@ import { basename, join } from 'node:path';
 import { readTextFile, TextFileError } from '../../../common/text-file.ts';
 import { RunFileError } from './run-file-error.ts';
 
+/** The name of the request log. Only `raftwright test -w store` writes this file. */
+export const storeCallsName = 'calls.jsonl';
+
 export class RunFiles {
   readonly directory: string;
 

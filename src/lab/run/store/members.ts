@@ -23,7 +23,7 @@ export interface MembersOptions {
 }
 
 const raftwrightBin = fileURLToPath(new URL('../../../../../bin/raftwright', import.meta.url));
-const preload = new URL('../../../../programs/member-preload.js', import.meta.url).href;
+const preload = new URL('./preload.js', import.meta.url).href;
 
 /** The members' `--snapshot-count`. It is low, so that they often restart from a snapshot, or receive one. */
 const snapshotEntries = 50;

@@ -25,9 +25,6 @@ export interface StoreReport {
   readonly endMs: number;
 }
 
-/** The name of the request log. Only store tests write this file. */
-export const storeCallsName = 'calls.jsonl';
-
 /** The maximum number of violations listed in the report. */
 const maxReasons = 10;
 

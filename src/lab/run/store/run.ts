@@ -16,6 +16,7 @@ import {
 } from '../../check/store/checker.ts';
 import { checkRanges } from '../../check/store/ranges.ts';
 import { RunDirectory } from '../harness/run-directory.ts';
+import { storeCallsName } from '../recorded/files.ts';
 import { ExpectedWrites } from './expected-writes.ts';
 import type { StoreFault } from './fault-kinds.ts';
 import { isReadyVoter } from './gateway.ts';
@@ -28,7 +29,7 @@ import { MaintenanceTest } from './maintenance.ts';
 import { ManyKeys } from './many-keys.ts';
 import { StoreMembers } from './members.ts';
 import { Nemesis } from './nemesis.ts';
-import { storeCallsName, writeReport } from './report.ts';
+import { writeReport } from './report.ts';
 import { resolvesInTime, until } from './sleep.ts';
 import { TimeLimit } from './time-limit.ts';
 import { UserTest } from './users.ts';

@@ -4,7 +4,7 @@
  */
 
 import os from 'node:os';
-import { setClock } from '../../src/lab/run/store/jumping-clock.ts';
+import { setClock } from '../rigs/store-test/jumping-clock.ts';
 
 let uptimeAheadMs = 0;
 let dateAheadMs = 0;

@@ -1,7 +1,7 @@
 /**
  * A member's tuning parameters and their defaults. They may differ between members unless noted: they affect how work
  * is done and which requests are rejected, but not the replicated state. The simulator randomizes them, so that a few
- * hundred keys exercise code paths that would otherwise need millions: see lab/simulate/store/thresholds.ts.
+ * hundred keys exercise code paths that would otherwise need millions: see test/rigs/store-simulator/thresholds.ts.
  */
 
 import type { Mode } from './modes.ts';

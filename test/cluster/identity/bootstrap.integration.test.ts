@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import type { Machine } from '../../../src/lab/simulate/identity/site.ts';
+import type { Machine } from '../../rigs/identity-simulator/site.ts';
 import { admissionStatusOf, byRole, clusterIdOf, Scenario, votersAt, wipe } from './scenario.ts';
 
 const connection = { isOutgoing: true, tell() {}, refuse() {}, onOpen() {} };

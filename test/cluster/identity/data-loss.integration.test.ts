@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { bindingOf } from '../../../src/cluster/identity/index.ts';
-import type { Machine } from '../../../src/lab/simulate/identity/site.ts';
+import type { Machine } from '../../rigs/identity-simulator/site.ts';
 import { admissionStatusOf, byRole, clusterIdOf, Scenario, votersAt, wipe } from './scenario.ts';
 
 test('a wiped member that starts first cannot cause the loss of an acknowledged write', async () => {

@@ -9,7 +9,7 @@ import {
   type SurvivingIdentity,
 } from '../../../src/cluster/identity/index.ts';
 import { mountDisk } from '../../../src/lab/model/disk/mounted-disk.ts';
-import type { Machine } from '../../../src/lab/simulate/identity/site.ts';
+import type { Machine } from '../../rigs/identity-simulator/site.ts';
 import { admissionStatusOf, byRole, clusterIdOf, leaderOf, Scenario, wipe } from './scenario.ts';
 
 /** Starts a repair request on a running node. The approval is appended to the returned array. */

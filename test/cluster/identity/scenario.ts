@@ -3,9 +3,9 @@
 import assert from 'node:assert/strict';
 import { Hosts } from '../../../src/lab/model/network/hosts.ts';
 import { VirtualClock } from '../../../src/lab/model/time/virtual-clock.ts';
-import { createSite, Machine, type World } from '../../../src/lab/simulate/identity/site.ts';
 import { asNodeId, createRandom } from '../../../src/raft/index.ts';
 import type { Operation } from '../../../src/replica/index.ts';
+import { createSite, Machine, type World } from '../../rigs/identity-simulator/site.ts';
 
 export class Scenario implements World {
   readonly clock: VirtualClock = new VirtualClock();

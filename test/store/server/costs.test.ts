@@ -10,10 +10,10 @@ import { mock, test } from 'node:test';
 import { setFlagsFromString } from 'node:v8';
 import { SimulatedFile } from '../../../src/lab/model/disk/simulated-file.ts';
 import { Connection } from '../../../src/lab/model/network/host-connection.ts';
-import type { Machine } from '../../../src/lab/simulate/store/machine.ts';
 import { lockRequest, lockResponse, unlockRequest } from '../../../src/store/api/concurrency.ts';
 import { putRequest, rangeRequest } from '../../../src/store/api/kv.ts';
 import { leaseGrantRequest } from '../../../src/store/api/lease.ts';
+import type { Machine } from '../../rigs/store-simulator/machine.ts';
 import { WanCluster } from './wan-cluster.ts';
 
 interface Costs {

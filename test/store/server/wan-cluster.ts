@@ -3,14 +3,14 @@
 import assert from 'node:assert/strict';
 import { Hosts } from '../../../src/lab/model/network/hosts.ts';
 import { type Link, perfectLink } from '../../../src/lab/model/network/wire.ts';
-import { ActiveFaults } from '../../../src/lab/simulate/store/active-faults.ts';
-import { Connection } from '../../../src/lab/simulate/store/connection.ts';
-import { Machine, peerUrlOf } from '../../../src/lab/simulate/store/machine.ts';
-import { Rng } from '../../../src/lab/simulate/store/rng.ts';
-import type { RandomThresholds } from '../../../src/lab/simulate/store/thresholds.ts';
-import { World } from '../../../src/lab/simulate/store/world.ts';
 import type { MessageType } from '../../../src/store/rpc/protobuf/message-type.ts';
 import type { Member } from '../../../src/store/server/member/member.ts';
+import { ActiveFaults } from '../../rigs/store-simulator/active-faults.ts';
+import { Connection } from '../../rigs/store-simulator/connection.ts';
+import { Machine, peerUrlOf } from '../../rigs/store-simulator/machine.ts';
+import { Rng } from '../../rigs/store-simulator/rng.ts';
+import type { RandomThresholds } from '../../rigs/store-simulator/thresholds.ts';
+import { World } from '../../rigs/store-simulator/world.ts';
 
 export interface WanOptions {
   readonly size: number;

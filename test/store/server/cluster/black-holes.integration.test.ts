@@ -2,8 +2,8 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import type { Machine } from '../../../../src/lab/simulate/store/machine.ts';
 import { putRequest, rangeRequest, rangeResponse } from '../../../../src/store/api/kv.ts';
+import type { Machine } from '../../../rigs/store-simulator/machine.ts';
 import { memberAt, WanCluster, type WanOptions } from '../wan-cluster.ts';
 
 const largePut = putRequest.encode({ key: 'a', value: 'x'.repeat(3000) });

@@ -5,10 +5,10 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { type Machine, peerUrlOf } from '../../../../src/lab/simulate/store/machine.ts';
 import { putRequest, putResponse } from '../../../../src/store/api/kv.ts';
 import * as api from '../../../../src/store/api/maintenance.ts';
 import { Isolation } from '../../../../src/store/server/member/isolation.ts';
+import { type Machine, peerUrlOf } from '../../../rigs/store-simulator/machine.ts';
 import { memberAt, WanCluster } from '../wan-cluster.ts';
 
 const badLink = () => ({ roundTripMs: 600, bitsPerSecond: 1e6, loss: 0.02 });

@@ -2,13 +2,13 @@
 
 import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
-import { Connection } from '../../../../src/lab/simulate/store/connection.ts';
-import type { Machine } from '../../../../src/lab/simulate/store/machine.ts';
 import { authenticateRequest } from '../../../../src/store/api/auth.ts';
 import { lockRequest } from '../../../../src/store/api/concurrency.ts';
 import { putRequest, rangeRequest } from '../../../../src/store/api/kv.ts';
 import { watchCreateRequest, watchRequest } from '../../../../src/store/api/watch.ts';
 import { MemberState } from '../../../../src/store/server/state/member-state.ts';
+import { Connection } from '../../../rigs/store-simulator/connection.ts';
+import type { Machine } from '../../../rigs/store-simulator/machine.ts';
 import { type CallSettings, memberAt, WanCluster } from '../wan-cluster.ts';
 
 const goClient = { 'client-api-version': '3.6' };

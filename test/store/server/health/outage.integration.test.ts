@@ -2,9 +2,6 @@
 
 import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
-import { Connection } from '../../../../src/lab/simulate/store/connection.ts';
-import type { Machine } from '../../../../src/lab/simulate/store/machine.ts';
-import { Rng } from '../../../../src/lab/simulate/store/rng.ts';
 import { authenticateRequest } from '../../../../src/store/api/auth.ts';
 import { leaderRequest, lockRequest } from '../../../../src/store/api/concurrency.ts';
 import { doctorMethod } from '../../../../src/store/api/doctor.ts';
@@ -20,6 +17,9 @@ import { healthCheckResponse } from '../../../../src/store/api/maintenance.ts';
 import { watchCreateRequest, watchRequest } from '../../../../src/store/api/watch.ts';
 import { userAgent } from '../../../../src/store/rpc/grpc/user-agent.ts';
 import { MemberState } from '../../../../src/store/server/state/member-state.ts';
+import { Connection } from '../../../rigs/store-simulator/connection.ts';
+import type { Machine } from '../../../rigs/store-simulator/machine.ts';
+import { Rng } from '../../../rigs/store-simulator/rng.ts';
 import { memberAt, WanCluster, type WanOptions } from '../wan-cluster.ts';
 
 const empty = new Uint8Array(0);

@@ -2,10 +2,10 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import type { Machine } from '../../../../src/lab/simulate/store/machine.ts';
 import { lockRequest, lockResponse } from '../../../../src/store/api/concurrency.ts';
 import { putRequest, putResponse } from '../../../../src/store/api/kv.ts';
 import * as api from '../../../../src/store/api/lease.ts';
+import type { Machine } from '../../../rigs/store-simulator/machine.ts';
 import { memberAt, WanCluster } from '../wan-cluster.ts';
 
 const keepAlive = 'Lease/LeaseKeepAlive';

@@ -3,8 +3,6 @@
 import assert from 'node:assert/strict';
 import { createHash } from 'node:crypto';
 import { test } from 'node:test';
-import type { Machine } from '../../../../src/lab/simulate/store/machine.ts';
-import { Rng } from '../../../../src/lab/simulate/store/rng.ts';
 import { asNodeId } from '../../../../src/raft/index.ts';
 import { campaignRequest } from '../../../../src/store/api/concurrency.ts';
 import {
@@ -15,6 +13,8 @@ import {
   txnRequest,
 } from '../../../../src/store/api/kv.ts';
 import { leaseGrantRequest, leaseRequest } from '../../../../src/store/api/lease.ts';
+import type { Machine } from '../../../rigs/store-simulator/machine.ts';
+import { Rng } from '../../../rigs/store-simulator/rng.ts';
 import { memberAt, WanCluster } from '../wan-cluster.ts';
 import { Load, noSpace } from './load.ts';
 

@@ -1,10 +1,10 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { Connection } from '../../../../src/lab/simulate/store/connection.ts';
-import type { Machine } from '../../../../src/lab/simulate/store/machine.ts';
 import { putRequest, rangeRequest, rangeResponse } from '../../../../src/store/api/kv.ts';
 import { drainMethod } from '../../../../src/store/api/maintenance.ts';
 import { watchRequest } from '../../../../src/store/api/watch.ts';
+import { Connection } from '../../../rigs/store-simulator/connection.ts';
+import type { Machine } from '../../../rigs/store-simulator/machine.ts';
 import { memberAt, WanCluster } from '../wan-cluster.ts';
 
 async function startCluster(size: number) {

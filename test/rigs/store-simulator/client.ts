@@ -1,0 +1,376 @@
+/**
+ * A simulated client, which sends requests and checks each response against the model as soon as it arrives.
+ *
+ * A write must have the outcome that the model gives at its position in the log. A read must match the model at some
+ * point in its *window*. The window opens at the latest committed write if the read is linearizable, and otherwise at
+ * the member's own state. It closes when the response arrives. The response header must have the revision of that
+ * point.
+ */
+
+import { type ApiErrorName, apiError } from '../../../src/store/api/errors.ts';
+import { codes } from '../../../src/store/rpc/grpc/status.ts';
+import type { CallError, Connection, Credentials } from './connection.ts';
+import { type State, sizeOf } from './model.ts';
+import { type HistoryEntry, type ModelHistory, type Outcome, outcomeOf } from './model-history.ts';
+import { responseLimitMs, transferMs } from './network.ts';
+import { type Operation, type Read, type RpcResponse, tagField, type Write } from './operations.ts';
+import type { Plan } from './plan.ts';
+import type { RejectableWrite, SpaceRules } from './space-rules.ts';
+import { show, type World } from './world.ts';
+
+/** The response or error of an RPC. */
+export type Reply<Response> =
+  | { readonly answer: Response; readonly error?: undefined }
+  | { readonly answer?: undefined; readonly error: CallError };
+
+/** The data needed to check a completed RPC. */
+export interface CompletedCall<Response> {
+  readonly reply: Reply<Response>;
+  /** The model states from the start to the end of the RPC. A linearizable response must match one of them. */
+  readonly since: readonly State[];
+  /** The writes that were applied during the call. */
+  readonly logged: readonly HistoryEntry[];
+  /** Every model state that this member could have been in during the RPC. The member may lag behind the cluster. */
+  readonly local: readonly State[];
+  /**
+   * Whether the member may have given up waiting for its database size to be measured, because the RPC outlasted that
+   * timeout or the member was faulty.
+   */
+  readonly hasWaited: boolean;
+  /** Whether a write timed out waiting for disk space during the RPC. Load shedding returns the same error. */
+  readonly hadSpaceTimeout?: boolean;
+}
+
+/** Returns the model states during the RPC whose revision matches the response header. Empty if the RPC failed. */
+export const statesRead = ({ reply, since }: CompletedCall<RpcResponse>): State[] =>
+  since.filter(({ revision }) => revision === reply.answer?.header?.revision);
+
+export interface RunContext {
+  readonly world: World;
+  readonly modelHistory: ModelHistory;
+  readonly plan: Plan;
+  readonly space: SpaceRules;
+  /** The RPCs that have no response yet. */
+  readonly openCalls: Set<{ readonly text: string }>;
+}
+
+/** The client's timeout, which is longer than a member's request timeout. */
+const timeoutOf = ({ network, largeValueBytes }: Plan): number =>
+  10_000 + 3 * responseLimitMs(network) + 2 * transferMs(network, largeValueBytes);
+
+/** The RPCs for which etcd's response header contains no revision. */
+const lacksRevision = /^Cluster\/|^Maintenance\/(Defragment|MoveLeader)$/;
+
+export const isError = ({ message }: CallError, name: ApiErrorName): boolean =>
+  message === apiError(name).message;
+
+const needsSpace = ({ takesSpace, changes, revokes }: RejectableWrite): boolean =>
+  Boolean(takesSpace || changes) || revokes !== undefined;
+
+/** Whether an error is NOSPACE. Only the prefix is compared, because advice may be appended to the message. */
+export const isNoSpace = ({ message }: CallError): boolean =>
+  message.startsWith(apiError('noSpace').message);
+
+export class Client {
+  readonly context: RunContext;
+  readonly connection: Connection;
+  readonly credentials: Credentials | null;
+  /** The client's name in the trace of a run. */
+  readonly name: string;
+
+  constructor(
+    context: RunContext,
+    connection: Connection,
+    credentials: Credentials | null,
+    step: string,
+  ) {
+    this.context = context;
+    this.connection = connection;
+    this.credentials = credentials;
+    this.name = `${step} at ${connection.process.name}${credentials ? ` as ${credentials.user}` : ''}`;
+  }
+
+  /** The index of the earliest history entry that matches the member's current state. */
+  get localHistoryIndex(): number {
+    const { revision, compactRevision } = this.connection.frontend.machine.keyspace;
+    return this.context.modelHistory.entries.findIndex(
+      ({ state }) => state.revision >= revision && state.compactRevision >= compactRevision,
+    );
+  }
+
+  statesFrom(historyIndex: number): State[] {
+    return this.context.modelHistory.entries
+      .slice(Math.max(0, historyIndex))
+      .map(({ state }) => state);
+  }
+
+  /**
+   * Makes an RPC, and merges its response messages into one. Calls `check` when the RPC ends, except after an error
+   * whose cause may lie outside the model.
+   */
+  call<Response extends RpcResponse>(
+    operation: Operation<Response>,
+    check: (completed: CompletedCall<Response>) => void = () => {},
+    request: Uint8Array = operation.request,
+  ): Promise<Reply<Response>> {
+    const { world, modelHistory, openCalls } = this.context;
+    const [first, firstLocal, startMs] = [
+      modelHistory.lastIndex,
+      this.localHistoryIndex,
+      world.clock.now(),
+    ];
+    const open = { text: `${this.name}: ${operation.text}` };
+    const messages: Buffer[] = [];
+    const { counts } = this.connection.process;
+    const { spaceTimeouts } = counts;
+    world.log(open.text);
+    openCalls.add(open);
+    return new Promise((resolve) => {
+      const onEnd = (error: CallError | null): void => {
+        openCalls.delete(open);
+        const reply = error
+          ? { error }
+          : {
+              answer: operation.response.decode(
+                Buffer.concat(operation.join?.(messages) ?? messages),
+              ),
+            };
+        const summary = error?.message ?? `ok, revision ${reply.answer?.header?.revision ?? 0}`;
+        world.log(`  ${this.name}: ${summary}`);
+        resolve(reply);
+        if (error !== null && this.#hasUnknownOutcome(open.text, error)) return;
+        const hasWaited =
+          world.clock.now() - startMs > this.connection.process.thresholds.sizeWaitMs - 1 ||
+          this.connection.process.isFaulty();
+        const [since, local] = [this.statesFrom(first), this.statesFrom(firstLocal)];
+        try {
+          if (reply.answer) this.checkHeader(operation, reply.answer, local);
+          const logged = modelHistory.entries.slice(first + 1);
+          const hadSpaceTimeout = counts.spaceTimeouts > spaceTimeouts;
+          check({ reply, since, local, logged, hasWaited, hadSpaceTimeout });
+        } catch (thrown) {
+          world.recordException(thrown);
+        }
+      };
+      const { credentials } = this;
+      const { method, timeoutMs = timeoutOf(this.context.plan) } = operation;
+      const onMessage = (message: Buffer): void => void messages.push(message);
+      const path = method.includes('.') ? `/${method}` : `/etcdserverpb.${method}`;
+      this.connection.call(path, { credentials, timeoutMs, onMessage, onEnd }).send(request, true);
+    });
+  }
+
+  /**
+   * Checks that the response header's revision lies between those of the first and last given state. It need not equal
+   * any state's revision, because one lease expiry command can create several revisions.
+   */
+  checkHeader(
+    { method, text }: Pick<Operation, 'method' | 'text'>,
+    { header }: RpcResponse,
+    states: readonly State[],
+  ): void {
+    const revision = header?.revision ?? 0;
+    const [min = 0, max = 0] = [states[0]?.revision, states.at(-1)?.revision];
+    if (revision === 0 ? lacksRevision.test(method) : revision >= min && revision <= max) return;
+    const detail =
+      `${this.name} received revision ${revision}, ` +
+      `but the store was at ${min} to ${max}. Request: ${text}`;
+    this.context.world.fail('each response header has the correct revision', detail);
+  }
+
+  #hasUnknownOutcome(text: string, { code, message }: CallError): boolean {
+    const { world } = this.context;
+    if (code === codes.unavailable) return world.recordExemption('unavailable');
+    if (code !== codes.internal) return false;
+    if (this.connection.process.isFaulty()) return world.recordExemption('troubled');
+    world.fail('no call has an internal error', `${text}: ${message}`);
+    return true;
+  }
+
+  read<Response extends RpcResponse>(read: Read<Response>): Promise<Reply<Response>> {
+    const { model } = this.context.modelHistory;
+    return this.call(read, (completed) => {
+      const { reply, since, local } = completed;
+      if (this.isRejectedLocally(read, completed)) return;
+      const window = read.isSerializable ? local : since;
+      const revision = reply.answer?.header?.revision;
+      const states = window.filter((state) => reply.error || state.revision === revision);
+      const outcomeIn = (state: State): Outcome =>
+        outcomeOf(() => read.expectedResponse(model, state));
+      if (!this.mayBePermitted(read, local))
+        this.#reportMismatch(read, reply, 'its user lacks permission');
+      else if (states[0] === undefined) {
+        this.#reportMismatch(
+          read,
+          reply,
+          `the store was at revision ${window[0]?.revision} or later`,
+        );
+      } else if (!states.some((state) => matchesOutcome(read, reply, outcomeIn(state))))
+        this.#reportMismatch(read, reply, describeDifference(read, reply, outcomeIn(states[0])));
+    });
+  }
+
+  write<Response extends RpcResponse>(write: Write<Response>): Promise<Reply<Response>> {
+    const { world, modelHistory, plan } = this.context;
+    const { process, frontend } = this.connection;
+    const tag = modelHistory.registerWrite(write, this.credentials?.user ?? null);
+    // A member does not enforce the quota while it is still measuring its database size.
+    const { measurements } = process.counts;
+    const wasMeasured = frontend.machine.keyspace.sizes.isMeasured;
+    const isExempt = (): boolean =>
+      (!wasMeasured || process.counts.measurements > measurements) &&
+      world.recordExemption('unmeasured');
+    const check = (completed: CompletedCall<Response>): void => {
+      const { reply, local } = completed;
+      const name = write.name ?? `write ${tag}`;
+      const logged = completed.logged.filter((entry) => entry.name === name);
+      const isCorrect = ({ state, outcome }: HistoryEntry): boolean =>
+        outcome !== undefined &&
+        matchesOutcome(write, reply, outcome) &&
+        (reply.error !== undefined || reply.answer.header?.revision === state.revision);
+      if (logged.some(isCorrect)) {
+        const wasWithinQuota = local.some((state) => sizeOf(state) <= plan.quotaBytes);
+        if (write.takesSpace && reply.answer && !wasWithinQuota && !isExempt())
+          this.#reportMismatch(write, reply, 'the database already exceeded its quota');
+        if (reply.answer && write.faults?.length)
+          this.#reportMismatch(write, reply, `the write should have failed with ${write.faults}`);
+      } else if ((logged.length === 0 || write.name) && this.isRejectedLocally(write, completed)) {
+        modelHistory.recordRejected(tag);
+      } else if (logged[0]?.outcome === undefined)
+        this.#reportMismatch(write, reply, 'the write is not in the Raft log');
+      else {
+        const { state, outcome } = logged[0];
+        this.#reportMismatch(
+          write,
+          reply,
+          `at revision ${state.revision}, ${describeDifference(write, reply, outcome)}`,
+        );
+      }
+    };
+    return this.call(write, check, Buffer.concat([write.request, tagField.encode({ tag })]));
+  }
+
+  /** Whether the call failed with an error that a member may return locally, without going through the log. */
+  isRejectedLocally(
+    operation: RejectableWrite & Pick<Write, 'isPermitted' | 'faults'>,
+    {
+      reply: { error },
+      local,
+      hasWaited,
+      hadSpaceTimeout,
+    }: Pick<CompletedCall<unknown>, 'reply' | 'local' | 'hasWaited' | 'hadSpaceTimeout'>,
+  ): boolean {
+    const { world, plan, space } = this.context;
+    if (error === undefined) return false;
+    if (isNoSpace(error)) return this.#isRejectedForSpace(operation, local, hasWaited);
+    // Allow 30 bytes for the simulator's request tag and etcd's overhead, which count towards the size limit.
+    if (isError(error, 'requestTooLarge'))
+      return operation.request.length + 30 > plan.maxRequestBytes;
+    const hasWaitedForSpace = isError(error, 'tooManyRequests') && hasWaited && hadSpaceTimeout;
+    if (hasWaitedForSpace && plan.capacities && needsSpace(operation))
+      space.checkLongWait(this.connection.process.name, operation, local);
+    if (error.code === codes.resourceExhausted) {
+      world.reach('a request is refused for memory');
+      return world.recordExemption('overloaded');
+    }
+    if (this.#isRejectedForUser(operation, error, local)) {
+      world.reach('a request is refused for its user');
+      return true;
+    }
+    return operation.faults?.some((fault) => isError(error, fault)) ?? false;
+  }
+
+  #isRejectedForSpace(
+    write: RejectableWrite,
+    states: readonly State[],
+    hasWaited: boolean,
+  ): boolean {
+    const { world, plan, space, modelHistory } = this.context;
+    const isOverQuota = (state: State): boolean => sizeOf(state) > plan.quotaBytes;
+    if (write.takesSpace && states.some(isOverQuota)) {
+      world.reach('a write is refused for the quota');
+      return true;
+    }
+    if (
+      write.takesSpace &&
+      hasWaited &&
+      modelHistory.entries.some(({ state }) => isOverQuota(state))
+    )
+      return world.recordExemption('unmeasured');
+    if (!needsSpace(write)) return false;
+    world.reach('a write is refused for a disk');
+    space.checkRejection(this.connection.process.name, write, states);
+    return true;
+  }
+
+  #isRejectedForUser(
+    operation: Pick<Operation, 'isPermitted'>,
+    error: CallError,
+    states: readonly State[],
+  ): boolean {
+    const { credentials } = this;
+    const checked = states.filter(({ users }) => users.isEnabled);
+    if (checked.length === 0) return false;
+    if (credentials === null) return isError(error, 'userEmpty');
+    // Any auth token may be rejected as invalid, because a member loses its tokens when it restarts.
+    if (isError(error, 'invalidToken')) return credentials.token !== undefined;
+    const { model } = this.context.modelHistory;
+    const isDenied = (state: State): boolean =>
+      !operation.isPermitted(model, state, credentials.user);
+    return isError(error, 'permissionDenied') && checked.some(isDenied);
+  }
+
+  mayBePermitted(operation: Pick<Operation, 'isPermitted'>, states: readonly State[]): boolean {
+    const { model } = this.context.modelHistory;
+    const user = this.credentials?.user;
+    return states.some(
+      (state) =>
+        !state.users.isEnabled || (user !== undefined && operation.isPermitted(model, state, user)),
+    );
+  }
+
+  #reportMismatch<Response extends RpcResponse>(
+    operation: Operation<Response>,
+    reply: Reply<Response>,
+    why: string,
+  ): void {
+    const summary = reply.error
+      ? `"${reply.error.message}"`
+      : `revision ${reply.answer.header?.revision}`;
+    const detail = `${this.name} received ${summary}, but ${why}. Request: ${operation.text}`;
+    this.context.world.fail('each response matches the model', detail);
+  }
+}
+
+const bodyOf = <Response extends RpcResponse>(
+  { response }: Operation<Response>,
+  answer: RpcResponse,
+): Uint8Array => response.encode({ ...answer, header: undefined } as Partial<Response>);
+
+function matchesOutcome<Response extends RpcResponse>(
+  operation: Operation<Response>,
+  reply: Reply<Response>,
+  outcome: Outcome,
+): boolean {
+  if ('refusal' in outcome)
+    return reply.error !== undefined && isError(reply.error, outcome.refusal);
+  if (reply.error) return false;
+  return Buffer.compare(bodyOf(operation, reply.answer), bodyOf(operation, outcome.answer)) === 0;
+}
+
+/** Formats the actual and the expected response, starting shortly before their first difference. */
+function describeDifference<Response extends RpcResponse>(
+  operation: Operation<Response>,
+  reply: Reply<Response>,
+  outcome: Outcome,
+): string {
+  if ('refusal' in outcome) return `the model expects "${apiError(outcome.refusal).message}"`;
+  const shown = (answer: RpcResponse): string =>
+    show(operation.response.decode(bodyOf(operation, answer)));
+  const [actual, expected] = [shown(reply.answer ?? {}), shown(outcome.answer)];
+  let at = 0;
+  while (at < actual.length && actual[at] === expected[at]) at++;
+  const part = (text: string): string =>
+    (at > 80 ? '…' : '') + text.slice(Math.max(0, at - 80), at + 160);
+  return `the response is ${part(actual)} but the model expects ${part(expected)}`;
+}

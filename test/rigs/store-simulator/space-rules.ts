@@ -1,0 +1,207 @@
+/** Checks how members handle low disk space, based on the actual file sizes and not on the members' own estimates. */
+
+import { decodeManifest, manifestName, minKeysPerTable } from '../../../src/store/lsm/manifest.ts';
+import { filterByRange } from '../store-test/checker/model.ts';
+import type { Pair } from '../store-test/checker/timeline.ts';
+import type { Cluster } from './cluster.ts';
+import type { Machine } from './machine.ts';
+import { type Model, operationsIn, type State } from './model.ts';
+import type { Write } from './operations.ts';
+import type { World } from './world.ts';
+
+const pollIntervalMs = 50;
+
+/** The maximum age of the free-space report that a member may rely on when it rejects a write. */
+const maxReportAgeMs = 6000;
+
+/** An upper bound on the bytes needed to change these key-value pairs: six copies of each key, and one of its value. */
+const copyBytesOf = (pairs: readonly Pair[]): number =>
+  pairs.reduce((sum, { key, value }) => sum + 6 * (key.length + 50) + value.length, 0);
+
+export type RejectableWrite = Pick<Write, 'request' | 'takesSpace' | 'changes' | 'revokes'>;
+
+/** An upper bound on the disk space that a write needs. For a put, this includes the space to revoke all leases. */
+function neededBytes(write: RejectableWrite, { timeline }: Model, revision: number): number {
+  const pairs = timeline.stateAt(revision);
+  const leased = pairs.filter(({ lease }) => (write.takesSpace ? lease : lease === write.revokes));
+  let bytes = 10 * write.request.length + copyBytesOf(leased);
+  for (const { requestPut, requestDeleteRange } of write.changes
+    ? operationsIn(write.changes)
+    : []) {
+    const keys = requestPut ? { ...requestPut, rangeEnd: '' } : requestDeleteRange;
+    if (keys) bytes += 1000 + copyBytesOf(filterByRange(pairs, keys));
+  }
+  return bytes;
+}
+
+const revisionOf = ({ process }: Machine): number => process?.member?.machine.keys.revision ?? 0;
+
+/** The free space of a disk, minus all margins that its member may reserve. */
+export function availableBytes({ volume, process, thresholds }: Machine): number {
+  const marginBytes = Math.min(thresholds.reserveBytes, volume.capacityBytes / 8);
+  const unappliedBytes = process?.member?.replica.unappliedBytes ?? 0;
+  const debtBytes =
+    2 * thresholds.memtableBytes +
+    4 * unappliedBytes +
+    volume.largestBytes(/\.snapshot$/) +
+    3 * volume.largestBytes(/manifest/i);
+  return volume.writableBytes - volume.largestBytes(/\.table$/) - marginBytes - debtBytes;
+}
+
+/**
+ * Returns 0 unless some SSTable's first or last key is longer than the limits in docs/store/disk-space.md allow. In
+ * that case, returns the manifest's size divided by the number of SSTables.
+ */
+function longBoundsBytes({ volume, thresholds }: Machine): number {
+  const maxKeyBytes = Math.min(
+    volume.capacityBytes / 1000,
+    thresholds.memtableBytes / minKeysPerTable,
+  );
+  try {
+    const file = volume.tables.file(manifestName);
+    const tables = decodeManifest(file.read(0, file.length)).levels.flat();
+    const lengths = tables.flatMap(({ smallest, largest }) => [smallest.length, largest.length]);
+    return Math.max(...lengths) > maxKeyBytes ? file.length / tables.length : 0;
+  } catch {
+    // The manifest may be missing or damaged.
+    return 0;
+  }
+}
+
+/**
+ * Returns 0 unless the member has stored a large leased value with its key, as old feature levels do. It then reserves
+ * that size for every leased key.
+ */
+function inlineLeasedBytes({ process, thresholds }: Machine): number {
+  const keyspace = process?.frontend?.machine.keyspace;
+  if (!keyspace || keyspace.leasedValueBytes <= thresholds.apartBytes) return 0;
+  return Math.min(keyspace.databaseBytes, keyspace.leases.keyCount * keyspace.leasedValueBytes);
+}
+
+export class SpaceRules {
+  readonly #world: World;
+  readonly #cluster: Cluster;
+  readonly #model: Model;
+  /** Recent samples of each member's available disk space (`availableBytes`), and of its revision. */
+  readonly #samples = new Map<Machine, { readonly bytes: number; readonly revision: number }[]>();
+  /** When each member last dropped messages while the leader's SSTables did not fit on its disk. */
+  readonly #behindMs = new Map<Machine, number>();
+
+  constructor(world: World, cluster: Cluster, model: Model) {
+    this.#world = world;
+    this.#cluster = cluster;
+    this.#model = model;
+    for (const machine of [...cluster.machines, cluster.spare])
+      machine.onNoSpace = () => this.#checkWait(machine);
+    const put = { request: new Uint8Array(0), takesSpace: true };
+    cluster.elections.isFull = (leader) =>
+      this.#lacksSpace(leader, neededBytes(put, model, model.state.revision));
+    world.clock.every(pollIntervalMs, () => this.#poll());
+  }
+
+  #poll(): void {
+    for (const machine of this.#cluster.machines) {
+      const samples = this.#samples.get(machine) ?? [];
+      this.#samples.set(machine, samples);
+      const bytes = machine.volume.isLimited ? availableBytes(machine) : Number.POSITIVE_INFINITY;
+      samples.push({ bytes, revision: revisionOf(machine) });
+      if (samples.length > maxReportAgeMs / pollIntervalMs) samples.shift();
+      // With keys beyond the limits, the reserve may not suffice for a compaction, or for a deletion on a filled disk.
+      const isFilled = machine.volume.filledUntilMs > this.#world.clock.now();
+      const needsReserve = machine.keepsGarbage || (isFilled && machine.hasAlarm);
+      if (needsReserve && !machine.volume.isTiny && longBoundsBytes(machine) > 0)
+        machine.volume.isTiny = this.#world.recordExemption('longKeys');
+      if (this.#world.clock.now() - machine.lastDropMs > maxReportAgeMs) continue;
+      if (availableBytes(machine) < (this.#cluster.leader?.volume.tables.usedBytes ?? 0))
+        this.#behindMs.set(machine, this.#world.clock.now());
+    }
+  }
+
+  /** Whether a member has recently had fewer than `bytes` available. */
+  #lacksSpace(machine: Machine, bytes: number): boolean {
+    const samples = this.#samples.get(machine) ?? [];
+    const minBytes = Math.min(availableBytes(machine), ...samples.map(({ bytes }) => bytes));
+    if (minBytes < bytes) return true;
+    const sinceMs = this.#world.clock.now() - maxReportAgeMs;
+    const { filledUntilMs, unexpectedEnospcMs } = machine.volume;
+    if (filledUntilMs > sinceMs) return true;
+    if ((this.#behindMs.get(machine) ?? sinceMs) > sinceMs)
+      return this.#world.recordExemption('lacksTables');
+    if (minBytes - 32 * longBoundsBytes(machine) < bytes)
+      return this.#world.recordExemption('longKeys');
+    if (minBytes - inlineLeasedBytes(machine) < bytes)
+      return this.#world.recordExemption('leasedValues');
+    return (
+      unexpectedEnospcMs > sinceMs - machine.thresholds.hiddenLimitMs &&
+      this.#world.recordExemption('hiddenLimit')
+    );
+  }
+
+  /**
+   * Checks that a lack of disk space justified a NOSPACE error. Called for errors that the quota does not explain.
+   * @param states the states that the member may have had
+   */
+  checkRejection(name: string, write: RejectableWrite, states: readonly State[]): void {
+    const { machines, activeFaults } = this.#cluster;
+    const bytesAt = (revision: number): number => neededBytes(write, this.#model, revision);
+    const bytes = Math.max(...states.map(({ revision }) => bytesAt(revision)));
+    const short = machines.filter((machine) => {
+      // A member that lags, or whose last report does, still reserves space for leased keys that are already deleted.
+      const revisions = new Set(this.#samples.get(machine)?.map(({ revision }) => revision));
+      revisions.add(revisionOf(machine));
+      return this.#lacksSpace(machine, Math.max(bytes, ...Array.from(revisions, bytesAt)));
+    });
+    const unreachable = machines.filter(
+      (machine) => activeFaults.has(machine.name) || activeFaults.has(name),
+    );
+    if (
+      short.some(({ isVoter }) => isVoter) &&
+      !this.#cluster.isMinority([...short, ...unreachable])
+    )
+      return;
+    const available = machines.map((each) => `${each.name} ${Math.round(availableBytes(each))}`);
+    this.#world.fail(
+      short.length > 0
+        ? 'a faulty minority never blocks the majority'
+        : 'NOSPACE is returned only when space is short',
+      `${name} refuses a write that needs at most ${bytes} bytes. Available: ${available.join(', ')}`,
+    );
+  }
+
+  /** Checks that a write timed out waiting for disk space only if space was really short, or a fault was active. */
+  checkLongWait(name: string, write: RejectableWrite, states: readonly State[]): void {
+    const { machines, activeFaults } = this.#cluster;
+    if (!machines.some((it) => activeFaults.has(it.name))) this.checkRejection(name, write, states);
+  }
+
+  /**
+   * Called when a member cannot write because even its reserved space is used up. Fails the run unless an exemption
+   * applies (see exemptions.ts).
+   */
+  #checkWait(machine: Machine): void {
+    const world = this.#world;
+    const { name, volume } = machine;
+    const waiting = this.#cluster.machines.filter((it) => it === machine || it.reportsLowSpace);
+    if (
+      Math.max(volume.filledUntilMs, volume.unexpectedEnospcMs) >
+      world.clock.now() - maxReportAgeMs
+    )
+      world.recordExemption('takenSpace');
+    else if (volume.isTiny) world.recordExemption('tinyDiskFull');
+    else if (this.#cluster.isMinority(waiting)) world.recordExemption('fullMinority');
+    else if (longBoundsBytes(machine) > 0) volume.isTiny = world.recordExemption('longKeys');
+    else if (this.#isCopyingDeletedValues(machine))
+      volume.isTiny = world.recordExemption('copiedValues');
+    else {
+      const detail = `${name} waits for disk space with ${volume.usedBytes} of ${volume.capacityBytes} bytes in use`;
+      world.fail('a member does not fill its disk', detail);
+    }
+  }
+
+  /** Whether a member is applying a deletion at an old feature level, at which deleting a key copies its value. */
+  #isCopyingDeletedValues({ process }: Machine): boolean {
+    const keyspace = process?.frontend?.machine.keyspace;
+    if (!keyspace || keyspace.usesNewFormat) return false;
+    return this.#model.events.some((it) => it.value === null && it.revision > keyspace.revision);
+  }
+}

@@ -12,12 +12,12 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { freePorts } from '../../src/lab/run/harness/free-ports.ts';
 import { connect } from '../../src/store/client/index.ts';
 import { localMembers } from '../../src/store/embedded/local-members.ts';
 import { MemberThread } from '../../src/store/embedded/member-thread.ts';
 import { parseMemberFlags } from '../../src/store/server/config/flags.ts';
 import { serve } from '../../src/store/server/serve.ts';
+import { freePorts } from '../support/free-ports.ts';
 
 /** The workloads of the host programs. They use little CPU time, because the hosts share this machine. */
 const hosts: { readonly [name: string]: () => void } = {

@@ -7,8 +7,8 @@ import { get as getPlain } from 'node:http';
 import { get as getSecure } from 'node:https';
 import { join } from 'node:path';
 import { setTimeout } from 'node:timers/promises';
-import { freePorts } from '../../src/lab/run/harness/free-ports.ts';
 import { generateSelfSigned } from '../../src/store/server/tls/self-signed.ts';
+import { freePorts } from '../support/free-ports.ts';
 import { repositoryFile } from '../support/process.ts';
 import { cpuMsOf, mainThreadMsOf } from './cpu-time.ts';
 

@@ -1,11 +1,11 @@
 /** Clusters with identity guards on virtual time, for step-by-step test scenarios. */
 
 import assert from 'node:assert/strict';
-import { Hosts } from '../../../src/lab/model/network/hosts.ts';
 import { VirtualClock } from '../../../src/lab/model/time/virtual-clock.ts';
 import { asNodeId, createRandom } from '../../../src/raft/index.ts';
 import type { Operation } from '../../../src/replica/index.ts';
 import { createSite, Machine, type World } from '../../rigs/identity-simulator/site.ts';
+import { Hosts } from '../../rigs/network/hosts.ts';
 
 export class Scenario implements World {
   readonly clock: VirtualClock = new VirtualClock();

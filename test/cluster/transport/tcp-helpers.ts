@@ -6,9 +6,9 @@ import { type Frame, FrameReader, frame } from '../../../src/cluster/transport/t
 import type { TcpNetworkOptions } from '../../../src/cluster/transport/tcp/options.ts';
 import { TcpNetwork } from '../../../src/cluster/transport/tcp-network.ts';
 import { VirtualClock } from '../../../src/lab/model/time/virtual-clock.ts';
-import { freePorts } from '../../../src/lab/run/harness/free-ports.ts';
 import { createRandom } from '../../../src/raft/index.ts';
 import { type Clock, realClock } from '../../../src/replica/index.ts';
+import { freePorts } from '../../support/free-ports.ts';
 import { hangMs } from '../../support/process.ts';
 
 const time = new VirtualClock();

@@ -6,7 +6,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { setTimeout } from 'node:timers/promises';
-import { freePort, freePorts } from '../../../src/lab/run/harness/free-ports.ts';
+import { freePort, freePorts } from '../../support/free-ports.ts';
 import { Child, repositoryFile, run } from '../../support/process.ts';
 
 const sections = readFileSync(repositoryFile('README.md'), 'utf8').split(/^## /m);

@@ -2,10 +2,10 @@
 
 import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
-import { freePorts } from '../../../src/lab/run/harness/free-ports.ts';
 import { connect, type StoreClient } from '../../../src/store/client/index.ts';
 import { testWithBothStores } from '../../store/client/stores.ts';
 import { TcpProxy } from '../../store/client/tcp-proxy.ts';
+import { freePorts } from '../../support/free-ports.ts';
 import { Child, hangMs } from '../../support/process.ts';
 import { codeOf, compileAll } from './page-code.ts';
 

@@ -6,7 +6,7 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { freePorts } from '../../../src/lab/run/harness/free-ports.ts';
+import { freePorts } from '../../support/free-ports.ts';
 import { Child, hangMs, run } from '../../support/process.ts';
 import { isDeep } from '../../support/tiers.ts';
 import { codeOf, compileAll } from './page-code.ts';

@@ -6,7 +6,7 @@ import { copyFileSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { freePorts } from '../../../src/lab/run/harness/free-ports.ts';
+import { freePorts } from '../../support/free-ports.ts';
 import { repositoryFile } from '../../support/process.ts';
 import { isReady, Machine } from './machines.ts';
 

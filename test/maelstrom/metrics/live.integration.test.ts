@@ -7,7 +7,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { setTimeout } from 'node:timers/promises';
-import { freePort } from '../../../src/lab/run/harness/free-ports.ts';
+import { freePort } from '../../support/free-ports.ts';
 import { Child, hangMs } from '../../support/process.ts';
 import { runLoad, startLiveCluster } from './live-cluster.ts';
 

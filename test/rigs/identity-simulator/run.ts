@@ -5,7 +5,6 @@
  * be treated as having lost data, and every host must end up as a voter.
  */
 
-import { Hosts } from '../../../src/lab/model/network/hosts.ts';
 import { VirtualClock } from '../../../src/lab/model/time/virtual-clock.ts';
 import {
   asNodeId,
@@ -14,6 +13,7 @@ import {
   nextInteger,
   type Random,
 } from '../../../src/raft/index.ts';
+import { Hosts } from '../network/hosts.ts';
 import { FaultInjector, type FaultKind, faultKinds, savedCluster } from './fault-injector.ts';
 import { createSite, type Machine, type World } from './site.ts';
 

@@ -2,9 +2,9 @@
 
 import type { Standing } from '../../../src/cluster/identity/index.ts';
 import { SimulatedDisk } from '../../../src/lab/model/disk/simulated-disk.ts';
-import type { Hosts } from '../../../src/lab/model/network/hosts.ts';
 import { nextFraction, type Random } from '../../../src/raft/index.ts';
 import type { Clock } from '../../../src/replica/index.ts';
+import type { Hosts } from '../network/hosts.ts';
 import { Process } from './process.ts';
 
 export interface World {

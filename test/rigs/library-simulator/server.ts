@@ -2,10 +2,10 @@
 
 import { resolve } from 'node:path';
 import { messageOf } from '../../../src/common/message-of.ts';
-import type { HostNetwork } from '../../../src/lab/model/network/hosts.ts';
 import { NodeClock } from '../../../src/lab/model/time/node-clock.ts';
 import type { NodeOptions, RaftNode } from '../../../src/library/index.ts';
 import { Registry } from '../../../src/observe/metrics/index.ts';
+import type { HostNetwork } from '../network/hosts.ts';
 import { Volume } from '../store-simulator/volume.ts';
 import type { Audit } from './audit.ts';
 import { simulatedHost } from './host.ts';

@@ -1,8 +1,8 @@
 /** The shared state of one simulation: time, randomness, the network, the trace and the violations. */
 
-import { Hosts } from '../../../src/lab/model/network/hosts.ts';
 import { VirtualClock } from '../../../src/lab/model/time/virtual-clock.ts';
 import type { startNodeOn } from '../../../src/library/node/assemble-node.ts';
+import { Hosts } from '../network/hosts.ts';
 import type { Rng } from '../store-simulator/rng.ts';
 import type { Plan } from './plan.ts';
 

@@ -1,8 +1,8 @@
 /** The hosts of a simulated store cluster, and the faults that can be injected into them. */
 
-import { Hosts } from '../../../src/lab/model/network/hosts.ts';
-import { perfectLink } from '../../../src/lab/model/network/wire.ts';
 import { maxSupportedLevel } from '../../../src/store/server/config/version.ts';
+import { Hosts } from '../network/hosts.ts';
+import { perfectLink } from '../network/wire.ts';
 import { ActiveFaults } from './active-faults.ts';
 import { ElectionChecker } from './elections.ts';
 import { Machine } from './machine.ts';

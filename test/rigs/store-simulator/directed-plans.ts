@@ -1,7 +1,7 @@
 /** Builds directed plans: fixed simulation plans that each provoke one situation, without relying on a lucky seed. */
 
-import type { Link } from '../../../src/lab/model/network/wire.ts';
 import { maxSupportedLevel } from '../../../src/store/server/config/version.ts';
+import type { Link } from '../network/wire.ts';
 import { perfectNetwork } from './network.ts';
 import type { Plan, StepKind } from './plan.ts';
 import { Rng } from './rng.ts';

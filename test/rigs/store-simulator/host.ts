@@ -3,13 +3,13 @@
 import { dirname } from 'node:path';
 import type { Folders } from '../../../src/cluster/startup/folders.ts';
 import { formatAddress } from '../../../src/common/socket-address.ts';
-import type { Hosts } from '../../../src/lab/model/network/hosts.ts';
 import { ReadError } from '../../../src/persistence/disk/read-error.ts';
 import type { Clock } from '../../../src/replica/index.ts';
 import { dialAddressOf } from '../../../src/store/server/config/urls.ts';
 import { corruptFilesOf } from '../../../src/store/server/directory/corrupt-files.ts';
 import type { TextFiles } from '../../../src/store/server/directory/text-files.ts';
 import type { Host } from '../../../src/store/server/host.ts';
+import type { Hosts } from '../network/hosts.ts';
 import type { ThreadPoolModel } from './background-io-faults.ts';
 import { type Mount, mountFolder, mountTables } from './member-disk.ts';
 import type { Rng } from './rng.ts';

@@ -4,7 +4,6 @@
 
 import { join } from 'node:path';
 import { messageOf } from '../../../src/common/message-of.ts';
-import type { Hosts } from '../../../src/lab/model/network/hosts.ts';
 import { NodeClock } from '../../../src/lab/model/time/node-clock.ts';
 import { Registry } from '../../../src/observe/metrics/index.ts';
 import type { Effect } from '../../../src/raft/index.ts';
@@ -21,6 +20,7 @@ import {
 import { type Incarnation, startMember } from '../../../src/store/server/start/running.ts';
 import type { FrontendContext, Setup } from '../../../src/store/server/start/setup.ts';
 import { defaultThresholds, type Thresholds } from '../../../src/store/tuning/thresholds.ts';
+import type { Hosts } from '../network/hosts.ts';
 import type { ActiveFaults } from './active-faults.ts';
 import { type BackgroundIoFault, ThreadPoolModel } from './background-io-faults.ts';
 import { Health } from './health.ts';

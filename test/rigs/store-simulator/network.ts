@@ -9,7 +9,7 @@ import {
   perfectLink,
   retransmissionMs,
   sendingMs,
-} from '../../../src/lab/model/network/wire.ts';
+} from '../network/wire.ts';
 import type { Rng } from './rng.ts';
 
 export interface Network {

@@ -2,10 +2,10 @@
 
 import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
-import { Connection } from '../../../src/lab/model/network/host-connection.ts';
-import { type Link, perfectLink, Wire } from '../../../src/lab/model/network/wire.ts';
 import { RelayingTransport } from '../../../src/replica/index.ts';
 import { LeaseClock } from '../../../src/store/server/leases/lease-clock.ts';
+import { Connection } from '../network/host-connection.ts';
+import { type Link, perfectLink, Wire } from '../network/wire.ts';
 import {
   directedPlan,
   firstViolation,

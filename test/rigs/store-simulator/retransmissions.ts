@@ -1,9 +1,9 @@
 /** Checks that no large payload is sent twice, by inspecting the messages that members write to their connections. */
 
 import { decodePacket } from '../../../src/cluster/transport/packets.ts';
-import type { SentMessage } from '../../../src/lab/model/network/hosts.ts';
 import type { Fields } from '../../../src/raft/parsing/fields.ts';
 import { largeMessageBytes } from '../../../src/replica/relaying/failure-detector.ts';
+import type { SentMessage } from '../network/hosts.ts';
 import type { World } from './world.ts';
 
 /** Smaller payloads are ignored, because resending one takes less than 0.1 s on the slowest link. */

@@ -6,9 +6,9 @@ import { mkdirSync, mkdtempSync, rmSync, symlinkSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { basename, join } from 'node:path';
 import { after, type TestContext, test } from 'node:test';
-import { freePorts } from '../../../src/lab/run/harness/free-ports.ts';
 import { notifySystemd } from '../../../src/store/cli/notify-systemd.ts';
 import type { Problem } from '../../../src/store/server/log/problems.ts';
+import { freePorts } from '../../support/free-ports.ts';
 import { Child, repositoryFile } from '../../support/process.ts';
 
 const directory = mkdtempSync(join(tmpdir(), 'raftwright-notify-'));

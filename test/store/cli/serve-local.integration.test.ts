@@ -5,7 +5,7 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { freePorts } from '../../../src/lab/run/harness/free-ports.ts';
+import { freePorts } from '../../support/free-ports.ts';
 import { Child, hangMs, repositoryFile } from '../../support/process.ts';
 
 /** Starts a single-member store on two consecutive free ports, for clients and peers. */

@@ -2,11 +2,11 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { freePorts } from '../../../src/lab/run/harness/free-ports.ts';
 import { memberAddRequest } from '../../../src/store/api/maintenance.ts';
 import { Channel } from '../../../src/store/client/channel.ts';
 import { parseEndpoints } from '../../../src/store/client/endpoints.ts';
 import { connect, type StoreClient, type StoreError } from '../../../src/store/client/index.ts';
+import { freePorts } from '../../support/free-ports.ts';
 import { hangMs } from '../../support/process.ts';
 import { needsEtcd, startEtcd } from './stores.ts';
 

@@ -5,7 +5,7 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, type TestContext, test } from 'node:test';
-import { freePorts } from '../../../src/lab/run/harness/free-ports.ts';
+import { freePorts } from '../../support/free-ports.ts';
 import { Child } from '../../support/process.ts';
 import { Members } from '../server/members.ts';
 import type { Certificate, TestCa } from './certificates.ts';

@@ -7,10 +7,10 @@ import { type IncomingMessage, request } from 'node:http';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
-import { freePorts } from '../../../src/lab/run/harness/free-ports.ts';
 import { connect } from '../../../src/store/client/index.ts';
 import { type Store, startStore } from '../../../src/store/embedded/index.ts';
 import { trusted } from '../../cluster/transport/certificates.ts';
+import { freePorts } from '../../support/free-ports.ts';
 import { hangMs } from '../../support/process.ts';
 
 const longTimeout = { timeoutMs: hangMs, log() {} };

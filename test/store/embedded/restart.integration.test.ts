@@ -8,9 +8,9 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { setImmediate as turn } from 'node:timers/promises';
-import { freePorts } from '../../../src/lab/run/harness/free-ports.ts';
 import { type Store, startStore } from '../../../src/store/embedded/index.ts';
 import { readBootstrap } from '../../../src/store/server/cluster/bootstrap.ts';
+import { freePorts } from '../../support/free-ports.ts';
 import { hangMs } from '../../support/process.ts';
 
 test('restarting an embedded store rewrites no unchanged file, even after membership changes', async (t) => {

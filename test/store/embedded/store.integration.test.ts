@@ -9,11 +9,11 @@ import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { connect as connectTls } from 'node:tls';
 import { build } from 'esbuild';
-import { freePorts } from '../../../src/lab/run/harness/free-ports.ts';
 import { connect, json } from '../../../src/store/client/index.ts';
 import { isStandaloneDirectory } from '../../../src/store/embedded/directories.ts';
 import { type LogLine, type StoreOptions, startStore } from '../../../src/store/embedded/index.ts';
 import { trusted, untrusted } from '../../cluster/transport/certificates.ts';
+import { freePorts } from '../../support/free-ports.ts';
 import { hangMs, repositoryFile, run } from '../../support/process.ts';
 
 function tempDirectory(t: TestContext): string {

@@ -9,10 +9,10 @@ import { Session } from 'node:inspector/promises';
 import { mock, test } from 'node:test';
 import { setFlagsFromString } from 'node:v8';
 import { SimulatedFile } from '../../../src/lab/model/disk/simulated-file.ts';
-import { Connection } from '../../../src/lab/model/network/host-connection.ts';
 import { lockRequest, lockResponse, unlockRequest } from '../../../src/store/api/concurrency.ts';
 import { putRequest, rangeRequest } from '../../../src/store/api/kv.ts';
 import { leaseGrantRequest } from '../../../src/store/api/lease.ts';
+import { Connection } from '../../rigs/network/host-connection.ts';
 import type { Machine } from '../../rigs/store-simulator/machine.ts';
 import { WanCluster } from './wan-cluster.ts';
 

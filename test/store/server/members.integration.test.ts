@@ -6,7 +6,6 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { freePorts } from '../../../src/lab/run/harness/free-ports.ts';
 import {
   compactionRequest,
   deleteRangeRequest,
@@ -28,6 +27,7 @@ import {
 } from '../../../src/store/api/watch.ts';
 import { GrpcClient } from '../../../src/store/rpc/grpc/client.ts';
 import { codes, type GrpcError } from '../../../src/store/rpc/grpc/status.ts';
+import { freePorts } from '../../support/free-ports.ts';
 import { repositoryFile, run } from '../../support/process.ts';
 import { Members } from './members.ts';
 import { Writers } from './writers.ts';

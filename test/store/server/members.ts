@@ -6,7 +6,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after } from 'node:test';
 import { setTimeout } from 'node:timers/promises';
-import { freePorts } from '../../../src/lab/run/harness/free-ports.ts';
+import { freePorts } from '../../support/free-ports.ts';
 import { Child, repositoryFile, run } from '../../support/process.ts';
 
 /** The path of this version's executable. */

@@ -1,10 +1,10 @@
 /** A simulated cluster with slow peer links, in virtual time. Clients reach their member without delay. */
 
 import assert from 'node:assert/strict';
-import { Hosts } from '../../../src/lab/model/network/hosts.ts';
-import { type Link, perfectLink } from '../../../src/lab/model/network/wire.ts';
 import type { MessageType } from '../../../src/store/rpc/protobuf/message-type.ts';
 import type { Member } from '../../../src/store/server/member/member.ts';
+import { Hosts } from '../../rigs/network/hosts.ts';
+import { type Link, perfectLink } from '../../rigs/network/wire.ts';
 import { ActiveFaults } from '../../rigs/store-simulator/active-faults.ts';
 import { Connection } from '../../rigs/store-simulator/connection.ts';
 import { Machine, peerUrlOf } from '../../rigs/store-simulator/machine.ts';

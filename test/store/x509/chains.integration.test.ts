@@ -13,7 +13,6 @@ import {
   discoverMembers,
   parseAddress,
 } from '../../../src/cluster/transport/index.ts';
-import { freePorts } from '../../../src/lab/run/harness/free-ports.ts';
 import { connectSecurely } from '../../../src/store/client/tls-connect.ts';
 import { readTls } from '../../../src/store/client/tls-options.ts';
 import { SecureServer } from '../../../src/store/server/net/secure-server.ts';
@@ -25,6 +24,7 @@ import {
   listenLocally,
   openTestNode,
 } from '../../cluster/transport/tcp-helpers.ts';
+import { freePorts } from '../../support/free-ports.ts';
 import { Child } from '../../support/process.ts';
 import { deepTest } from '../../support/tiers.ts';
 import { needsEtcd } from '../client/stores.ts';

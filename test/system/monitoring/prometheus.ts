@@ -10,7 +10,7 @@ import { copyFileSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSy
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as wait } from 'node:timers/promises';
-import { freePort } from '../../../src/lab/run/harness/free-ports.ts';
+import { freePort } from '../../support/free-ports.ts';
 import { hangMs, repositoryFile } from '../../support/process.ts';
 
 export interface Series {

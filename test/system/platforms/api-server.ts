@@ -11,8 +11,8 @@ import { createInterface } from 'node:readline';
 import { text } from 'node:stream/consumers';
 import { after } from 'node:test';
 import { setTimeout } from 'node:timers/promises';
-import { freePort } from '../../../src/lab/run/harness/free-ports.ts';
 import { TestCa } from '../../store/client/certificates.ts';
+import { freePort } from '../../support/free-ports.ts';
 import { Child, hangMs, repositoryFile } from '../../support/process.ts';
 import { temporaryDirectory } from '../package/packed.ts';
 

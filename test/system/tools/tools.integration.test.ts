@@ -7,8 +7,8 @@ import { createRequire } from 'node:module';
 import { join } from 'node:path';
 import { describe, test } from 'node:test';
 import { promisify } from 'node:util';
-import { freePorts } from '../../../src/lab/run/harness/free-ports.ts';
 import { startStore } from '../../../src/store/embedded/index.ts';
+import { freePorts } from '../../support/free-ports.ts';
 import { hangMs, repositoryFile } from '../../support/process.ts';
 import { installInto, pack, temporaryDirectory } from '../package/packed.ts';
 

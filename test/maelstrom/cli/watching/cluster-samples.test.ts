@@ -7,7 +7,6 @@ import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { setTimeout as wait } from 'node:timers/promises';
-import { freePort } from '../../../../src/lab/run/harness/free-ports.ts';
 import {
   ClusterSamples,
   samplesContentType,
@@ -19,6 +18,7 @@ import type {
 } from '../../../../src/observe/pages/cluster/response-header.ts';
 import { parseSample } from '../../../../src/observe/samples/parse-sample.ts';
 import { recordedDirectory, recordedSamples } from '../../../observe/samples/recorded.ts';
+import { freePort } from '../../../support/free-ports.ts';
 
 function collector(port: number | null, folder: string | null = null): ClusterSamples {
   const ownSamples = new RecentLines(100);

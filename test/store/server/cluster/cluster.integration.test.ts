@@ -6,13 +6,13 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { VirtualClock } from '../../../../src/lab/model/time/virtual-clock.ts';
-import { freePorts } from '../../../../src/lab/run/harness/free-ports.ts';
 import { asNodeId, membershipOf } from '../../../../src/raft/index.ts';
 import { AddressBook } from '../../../../src/store/server/cluster/address-book.ts';
 import { membersOf } from '../../../../src/store/server/cluster/cluster-service.ts';
 import { nextMembership } from '../../../../src/store/server/cluster/membership-sync.ts';
 import { parseMemberFlags } from '../../../../src/store/server/config/flags.ts';
 import { Roster } from '../../../../src/store/server/machine/roster.ts';
+import { freePorts } from '../../../support/free-ports.ts';
 import { repositoryFile, run } from '../../../support/process.ts';
 import { Members, post } from '../members.ts';
 

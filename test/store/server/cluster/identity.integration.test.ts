@@ -5,8 +5,8 @@ import { cpSync, renameSync, rmSync } from 'node:fs';
 import { connect, createServer } from 'node:net';
 import { test } from 'node:test';
 import { setTimeout } from 'node:timers/promises';
-import { freePorts } from '../../../../src/lab/run/harness/free-ports.ts';
 import { listenLocally } from '../../../cluster/transport/tcp-helpers.ts';
+import { freePorts } from '../../../support/free-ports.ts';
 import { Members, post } from '../members.ts';
 import { headerAt, keysAt, listMembers, put, untilVoters } from '../operator.ts';
 

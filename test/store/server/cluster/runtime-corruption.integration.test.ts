@@ -7,10 +7,10 @@ import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { setTimeout } from 'node:timers/promises';
 import type { Network } from '../../../../src/cluster/transport/index.ts';
-import { freePorts } from '../../../../src/lab/run/harness/free-ports.ts';
 import { parseMemberFlags } from '../../../../src/store/server/config/flags.ts';
 import { type RunningMember, serve } from '../../../../src/store/server/serve.ts';
 import { flipBit } from '../../../library/tcp-cluster.ts';
+import { freePorts } from '../../../support/free-ports.ts';
 import { post } from '../members.ts';
 import { keysAt, put, untilVoters } from '../operator.ts';
 

@@ -16,7 +16,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { setTimeout } from 'node:timers/promises';
-import { freePorts } from '../../../../src/lab/run/harness/free-ports.ts';
+import { freePorts } from '../../../support/free-ports.ts';
 import { Child } from '../../../support/process.ts';
 import { Members, post, program } from '../members.ts';
 

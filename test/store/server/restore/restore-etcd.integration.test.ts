@@ -6,7 +6,6 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
-import { freePorts } from '../../../../src/lab/run/harness/free-ports.ts';
 import {
   authenticateRequest,
   authenticateResponse,
@@ -14,6 +13,7 @@ import {
   userAddRequest,
   userGrantRoleRequest,
 } from '../../../../src/store/api/auth.ts';
+import { freePorts } from '../../../support/free-ports.ts';
 import { Child, run } from '../../../support/process.ts';
 import { StoreClient, writeSampleData } from '../backups.ts';
 import { Members } from '../members.ts';

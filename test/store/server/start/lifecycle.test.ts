@@ -7,11 +7,11 @@ import { createServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { freePorts } from '../../../../src/lab/run/harness/free-ports.ts';
 import { parseMemberFlags } from '../../../../src/store/server/config/flags.ts';
 import { realHost } from '../../../../src/store/server/host.ts';
 import { serve } from '../../../../src/store/server/serve.ts';
 import { Lifetime } from '../../../../src/store/server/start/lifetime.ts';
+import { freePorts } from '../../../support/free-ports.ts';
 
 const log = (): void => {};
 

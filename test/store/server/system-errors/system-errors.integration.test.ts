@@ -9,7 +9,7 @@ import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { setTimeout } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
-import { freePorts } from '../../../../src/lab/run/harness/free-ports.ts';
+import { freePorts } from '../../../support/free-ports.ts';
 import { Child, hangMs } from '../../../support/process.ts';
 import { post } from '../members.ts';
 import { Writers } from '../writers.ts';

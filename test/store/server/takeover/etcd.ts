@@ -2,7 +2,7 @@
 
 import { spawnSync } from 'node:child_process';
 import { after } from 'node:test';
-import { freePorts } from '../../../../src/lab/run/harness/free-ports.ts';
+import { freePorts } from '../../../support/free-ports.ts';
 import { Child } from '../../../support/process.ts';
 import { post } from '../members.ts';
 

@@ -1,13 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import {
-  type Link,
-  packetBytes,
-  perfectLink,
-  Wire,
-} from '../../../../src/lab/model/network/wire.ts';
-import { VirtualClock } from '../../../../src/lab/model/time/virtual-clock.ts';
-import { createRandom } from '../../../../src/raft/index.ts';
+import { VirtualClock } from '../../../src/lab/model/time/virtual-clock.ts';
+import { createRandom } from '../../../src/raft/index.ts';
+import { type Link, packetBytes, perfectLink, Wire } from './wire.ts';
 
 /** Writes to the streams of a wire, and returns the arrival time of each write, in whole milliseconds. */
 function arrivals(link: Partial<Link>, streams: readonly (readonly number[])[]): number[][] {

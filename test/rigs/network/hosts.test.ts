@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import type { Network } from '../../../../src/cluster/transport/index.ts';
-import { Hosts } from '../../../../src/lab/model/network/hosts.ts';
-import { VirtualClock } from '../../../../src/lab/model/time/virtual-clock.ts';
-import { createRandom } from '../../../../src/raft/index.ts';
+import type { Network } from '../../../src/cluster/transport/index.ts';
+import { VirtualClock } from '../../../src/lab/model/time/virtual-clock.ts';
+import { createRandom } from '../../../src/raft/index.ts';
+import { Hosts } from './hosts.ts';
 
 /** Connects n1 to n2. Each of n1's connection attempts first waits `lookupMs` for a DNS lookup. */
 async function connectTwoHosts(lookupMs = 0) {

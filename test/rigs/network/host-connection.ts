@@ -3,20 +3,20 @@
  * (separate TCP streams for regular messages and for bulk data).
  */
 
-import type { Checkpoint } from '../../../cluster/transport/gate.ts';
+import type { Checkpoint } from '../../../src/cluster/transport/gate.ts';
 import type {
   ConnectionError,
   NetworkPlace,
   TcpNetworkOptions,
-} from '../../../cluster/transport/index.ts';
+} from '../../../src/cluster/transport/index.ts';
 import {
   type Pong,
   ReceivingMeter,
   type SendingMeter,
-} from '../../../cluster/transport/lane-meter.ts';
-import type { LinkMeter } from '../../../cluster/transport/link-meter.ts';
-import type { Lane } from '../../../cluster/transport/network.ts';
-import { headerBytes, pongFrame } from '../../../cluster/transport/tcp/frames.ts';
+} from '../../../src/cluster/transport/lane-meter.ts';
+import type { LinkMeter } from '../../../src/cluster/transport/link-meter.ts';
+import type { Lane } from '../../../src/cluster/transport/network.ts';
+import { headerBytes, pongFrame } from '../../../src/cluster/transport/tcp/frames.ts';
 import {
   firstRetryMs,
   helloPaddingBytes,
@@ -24,9 +24,9 @@ import {
   maxHelloTimeoutMs,
   maxRetryMs,
   pingIntervalMs,
-} from '../../../cluster/transport/tcp/options.ts';
-import { messageOf } from '../../../common/message-of.ts';
-import type { Cancel } from '../../../replica/index.ts';
+} from '../../../src/cluster/transport/tcp/options.ts';
+import { messageOf } from '../../../src/common/message-of.ts';
+import type { Cancel } from '../../../src/replica/index.ts';
 import type { Stream, Wire } from './wire.ts';
 
 /** The options that a host shares with `TcpNetwork`. */

@@ -6,8 +6,8 @@
  * except in an MTU black hole.
  */
 
-import { nextFraction, type Random } from '../../../raft/index.ts';
-import type { Clock } from '../../../replica/index.ts';
+import { nextFraction, type Random } from '../../../src/raft/index.ts';
+import type { Clock } from '../../../src/replica/index.ts';
 
 /** The properties of a network link, which apply to both directions. */
 export interface Link {

@@ -3,13 +3,13 @@
  * An address can be redirected to another host.
  */
 
-import type { Network, TcpNetwork } from '../../../cluster/transport/index.ts';
-import { ConnectionError } from '../../../cluster/transport/index.ts';
-import { LinkMeter } from '../../../cluster/transport/link-meter.ts';
-import type { DiscoveryReply } from '../../../cluster/transport/tcp/discovery.ts';
-import { maxClosedPortRetryMs, maxRetryMs } from '../../../cluster/transport/tcp/options.ts';
-import { nextFraction, type Random } from '../../../raft/index.ts';
-import type { Clock } from '../../../replica/index.ts';
+import type { Network, TcpNetwork } from '../../../src/cluster/transport/index.ts';
+import { ConnectionError } from '../../../src/cluster/transport/index.ts';
+import { LinkMeter } from '../../../src/cluster/transport/link-meter.ts';
+import type { DiscoveryReply } from '../../../src/cluster/transport/tcp/discovery.ts';
+import { maxClosedPortRetryMs, maxRetryMs } from '../../../src/cluster/transport/tcp/options.ts';
+import { nextFraction, type Random } from '../../../src/raft/index.ts';
+import type { Clock } from '../../../src/replica/index.ts';
 import {
   Connection,
   type ConnectionOptions,

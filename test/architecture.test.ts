@@ -175,6 +175,11 @@ test('each source folder imports only from the folders that it is allowed to', (
   }
 });
 
+test('no source file imports from test/, so the package contains no test rig', () => {
+  for (const { file, text } of sources)
+    assert.doesNotMatch(text, /(from |import |import\()'(\.\.\/)+test\//, `src/${file}`);
+});
+
 /** The modules of src/store/server by layer, lowest first. A module is a top-level folder or file. */
 const layers: readonly (readonly string[])[] = [
   ['config', 'log', 'net', 'passwords', 'pauses.ts', 'tls'],
@@ -349,6 +354,20 @@ test('only designated files use timers and Date.now, and none uses Math.random',
   const timeOfDay = ['common/time-of-day.ts', 'observe/metrics/wall-clock.ts'];
   assert.deepEqual(where(/Date\.now\(/).sort(), timeOfDay.sort());
   assert.deepEqual(where(/Math\.random\(/), []);
+});
+
+test('the simulators in test/rigs use no real timers, time of day or unseeded randomness', () => {
+  const files = readdirSync(repositoryFile('test/rigs'), { recursive: true, encoding: 'utf8' })
+    .filter((file) => /^(\w+-simulator|network)\/.*\.ts$/.test(file))
+    .filter((file) => !file.endsWith('.test.ts'));
+  assert.ok(files.length > 50, 'the scan found too few files');
+  for (const file of files) {
+    assert.doesNotMatch(
+      readFileSync(repositoryFile(`test/rigs/${file}`), 'utf8'),
+      /\b(setTimeout|setInterval|Date\.now|Math\.random)\(/,
+      `test/rigs/${file}`,
+    );
+  }
 });
 
 test('only logs, traces and metrics read the wall clock through Date() or timeOrigin', () => {

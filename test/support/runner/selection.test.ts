@@ -44,6 +44,6 @@ test('an ONLY value that selects no test is rejected, with a hint at the right c
 });
 
 test('a test file belongs to the first part of make deep whose pattern matches it, or else to the last part', () => {
-  const paths = ['lab/teach/course/a.test.ts', 'lab/run/store/a.test.ts', 'new/a.test.ts'];
+  const paths = ['lab/teach/course/a.test.ts', 'rigs/store-test/a.test.ts', 'new/a.test.ts'];
   assert.deepEqual(paths.map(partOf), ['course', 'lab', 'core']);
 });

@@ -10,7 +10,6 @@ import {
   programs,
   withBufferImport,
   withoutDocComments,
-  withSourceMaps,
   withUrls,
   withVersion,
 } from './plugins.js';
@@ -41,7 +40,6 @@ rmSync(programs, { recursive: true, force: true });
 
 const { outputFiles } = await build({
   ...forNode,
-  ...withSourceMaps,
   entryPoints: {
     ...Object.fromEntries(entries),
     'raftwright-modules': 'src/main.ts',
@@ -68,51 +66,40 @@ function withClassNames(text) {
   return text.replace(/\b_([A-Z]\w*)/g, (word, name) => (renamed.has(name) ? name : word));
 }
 
-/** esbuild names each module in a comment, 60 kB in all. Their lines stay, for the source maps. */
-const withoutModuleNames = (text) => text.replace(/^\/\/ src\/\S+\.ts$/gm, '');
-
 /**
  * webpack copies the member's worker into its output, without the chunks that it imports. With `.mjs`, the copy still
  * parses as a module, so it fails on a missing import, which `startStore` reports as BUNDLED.
  */
-const withExtension = (path) => path.replace(/member-thread\.js(?=$|\.map$)/, 'member-thread.mjs');
+const withExtension = (path) => path.replace(/member-thread\.js$/, 'member-thread.mjs');
 
 mkdirSync(programs);
-for (const { path, text } of outputFiles)
-  writeFileSync(
-    withExtension(path),
-    path.endsWith('.map') ? text : withoutModuleNames(withClassNames(text)),
-  );
+for (const { path, text } of outputFiles) writeFileSync(withExtension(path), withClassNames(text));
 
-/**
- * Writes a program's launcher, which checks the Node.js version before it loads code that needs a recent one. The
- * launcher prefers the precompiled bundle from bytecode.js, which exists only in a clone.
- *
- * @param isCovered an expression that is true if that bundle has all code for `main(...args)`
- */
-function writeLauncher(name, isCovered) {
+/** Writes a program's launcher, which checks the Node.js version before it loads code that needs a recent one. */
+function writeLauncher(name, code) {
   return build({
     ...forNode,
     target: 'node12.20',
     // The package's `sideEffects: false` would drop the check.
     ignoreAnnotations: true,
-    stdin: {
-      contents: `import './scripts/check-node.cjs';
-        import { runBundle } from './src/cli/compiled-bundle.ts';
-        import { mapStackTraces } from './src/cli/source-stacks.ts';
-        const bundle = new URL('${name}.cjs', import.meta.url);
-        export async function main(...args) {
-          mapStackTraces();
-          const hasBundle = ${isCovered} && process.getBuiltinModule('node:fs').existsSync(bundle);
-          return (hasBundle ? runBundle(bundle) : await import('./${name}-modules.js')).main(...args);
-        }`,
-      resolveDir: '.',
-    },
+    stdin: { contents: `import './scripts/check-node.cjs'; ${code}`, resolveDir: '.' },
     external: [`./${name}-modules.js`],
     format: 'esm',
     outfile: `${programs}/${name}.js`,
   });
 }
 
-await writeLauncher('raft-node', 'true');
-await writeLauncher('raftwright', "args[0][0] === 'serve'");
+await writeLauncher(
+  'raftwright',
+  "export const main = async (...args) => (await import('./raftwright-modules.js')).main(...args);",
+);
+// The node prefers the precompiled bundle from bytecode.js, which exists only in a clone.
+await writeLauncher(
+  'raft-node',
+  `import { runBundle } from './src/cli/compiled-bundle.ts';
+  const bundle = new URL('raft-node.cjs', import.meta.url);
+  export async function main(...args) {
+    const hasBundle = process.getBuiltinModule('node:fs').existsSync(bundle);
+    return (hasBundle ? runBundle(bundle) : await import('./raft-node-modules.js')).main(...args);
+  }`,
+);

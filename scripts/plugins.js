@@ -10,9 +10,6 @@ export const programs = 'dist/programs';
 
 export const forNode = { bundle: true, platform: 'node', target: 'node20.19', logLevel: 'warning' };
 
-/** The maps are for src/cli/source-stacks.ts. The package leaves them out, so no bundle links to its map. */
-export const withSourceMaps = { sourcemap: 'external', sourcesContent: false };
-
 /** Writes the version into the programs, so that they do not need package.json. */
 export function withVersion(text, path) {
   return path === 'src/common/version.ts' ? `export const version = '${manifest.version}';` : text;
@@ -38,13 +35,10 @@ export function withBufferImport(text, path) {
   return usesGlobal ? `import { Buffer } from 'node:buffer';${text}` : text;
 }
 
-/**
- * esbuild keeps the doc comments of members. Editors read them from the type declarations, so the bundles need none.
- * Their lines stay, for the source maps.
- */
+/** esbuild keeps the doc comments of members. Editors read them from the type declarations, so the bundles need none. */
 export async function withoutDocComments(text) {
-  const comment = /^ +\/\*\*(?:(?!\*\/)[\s\S])*\*\/$/gm;
-  const stripped = text.replace(comment, (lines) => lines.replace(/.+/g, ''));
+  const comment = /^ +\/\*\*(?:(?!\*\/)[\s\S])*\*\/\n/gm;
+  const stripped = text.replace(comment, '');
   if (stripped === text) return text;
   const codeOf = async (source) =>
     (await transform(source, { loader: 'ts', minifyWhitespace: true })).code;

@@ -1,6 +1,6 @@
 /**
- * Runs a CommonJS bundle from the bytecode that the build has saved beside it. Parsing and compiling
- * would take a fifth of a node's startup time.
+ * Runs a CommonJS bundle from the bytecode that the build has saved beside it. A node then starts with
+ * a quarter less CPU time than from ES modules: see docs/maelstrom/running.md.
  */
 
 import type { Script } from 'node:vm';

@@ -5,11 +5,12 @@
  */
 
 import { isUint8Array } from '../common/realm.ts';
-import { encodeUtf8 } from '../common/utf8.ts';
 import type { SnapshotFormat } from './encoded-snapshots.ts';
 import { type Json, parseJson, stringifyJson } from './json.ts';
 import { checkJsonValue } from './json-problem.ts';
 import { containersIn, identitySuffix, restoreIdentities } from './object-identity.ts';
+
+const encoder = new TextEncoder();
 
 /**
  * A format that serializes values as UTF-8 JSON. `encode` throws a TypeError for values that JSON would silently
@@ -22,12 +23,12 @@ export function jsonFormat<T>(parse: (value: Json) => T): SnapshotFormat<T> {
   return {
     encode(value) {
       checkJsonValue(value);
-      return withStringLimit(() => encodeUtf8(stringifyJson(value)));
+      return withStringLimit(() => encoder.encode(stringifyJson(value)));
     },
     encodeSnapshot(value) {
       checkJsonValue(value);
       const suffix = [...identitySuffix(containersIn([value]))];
-      return withStringLimit(() => encodeUtf8(stringifyJson(value) + suffix.join('')));
+      return withStringLimit(() => encoder.encode(stringifyJson(value) + suffix.join('')));
     },
     decode(data) {
       const text = decodeString(data);

@@ -7,8 +7,9 @@
 
 import { readLeb128, writeLeb128 } from '../common/leb128.ts';
 import { TransientMap } from '../common/transient-map.ts';
-import { encodeUtf8 } from '../common/utf8.ts';
 import type { SnapshotFormat } from './encoded-snapshots.ts';
+
+const encoder = new TextEncoder();
 
 export interface CachedResult<Result> {
   readonly result: Result;
@@ -45,13 +46,13 @@ export function encodeSessions<Result>(
   format: SnapshotFormat<Result>,
 ): Uint8Array {
   const writer = new Writer(machine.length);
-  writer.bytes(encodeUtf8(magic));
+  writer.bytes(encoder.encode(magic));
   writer.number(state.nextSession);
   writer.number(state.now);
   writer.number(state.sessions.size);
   for (const { id, node, usedAt, floor, results } of state.sessions.values()) {
     writer.number(id);
-    writer.lengthPrefixed(encodeUtf8(node));
+    writer.lengthPrefixed(encoder.encode(node));
     writer.number(usedAt);
     writer.number(floor);
     writer.number(results.size);

@@ -75,7 +75,6 @@ ends when \`/health\` succeeds at all three. Times are in milliseconds, as the r
 
 ${table(rows)}
 
-In a clone, \`make build\` saves bytecode for its version of Node.js. From an installed package, a start takes longer.
 The only member of a cluster waits half a second after it has opened its files, in case its data is outdated and other members connect to it.`;
   },
 };

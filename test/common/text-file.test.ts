@@ -1,72 +1,69 @@
-/** Text files in various encodings give the same text, or a clear error. */
+/** UTF-8 files give the same text however they were saved, and other files a clear error. */
 
 import assert from 'node:assert/strict';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, test } from 'node:test';
-import { deflateRawSync, gzipSync } from 'node:zlib';
+import { gzipSync } from 'node:zlib';
 import { readTextChunks, readTextFile, TextFileError } from '../../src/common/text-file.ts';
 
 const scratch = mkdtempSync(join(tmpdir(), 'raftwright-text-'));
 after(() => rmSync(scratch, { recursive: true }));
 
-function fileOf(bytes: Buffer | string): string {
-  const path = join(scratch, 'file');
+function fileOf(bytes: Buffer | string, name = 'file'): string {
+  const path = join(scratch, name);
   writeFileSync(path, bytes);
   return path;
 }
 
 const text = '{:value "é"}\n{:value 2}\n';
-const bigEndian = (of: string): Buffer => Buffer.from(of, 'utf16le').swap16();
 
-const encodings: readonly (readonly [how: string, bytes: Buffer])[] = [
-  ['plain UTF-8', Buffer.from(text)],
-  ['with a byte order mark', Buffer.from(`\uFEFF${text}`)],
-  ['with CRLF line endings', Buffer.from(text.replaceAll('\n', '\r\n'))],
-  ['with CR line endings', Buffer.from(text.replaceAll('\n', '\r'))],
-  ['in UTF-16 with a BOM', Buffer.from(`\uFEFF${text}`, 'utf16le')],
-  ['in UTF-16 without a BOM', Buffer.from(text, 'utf16le')],
-  ['in big-endian UTF-16 with a BOM', bigEndian(`\uFEFF${text}`)],
-  ['in big-endian UTF-16 without a BOM', bigEndian(text)],
-  ['gzipped', gzipSync(text)],
-  ['in UTF-16, gzipped', gzipSync(Buffer.from(`\uFEFF${text}`, 'utf16le'))],
+const variants: readonly (readonly [name: string, contents: Buffer | string])[] = [
+  ['plain', text],
+  ['byte-order-mark', `\uFEFF${text}`],
+  ['crlf', text.replaceAll('\n', '\r\n')],
+  ['cr', text.replaceAll('\n', '\r')],
+  ['compressed.gz', gzipSync(`\uFEFF${text}`)],
+  ['COMPRESSED.GZ', gzipSync(text)],
 ];
 
-test('readTextFile returns the same text for every encoding, line ending and compression', () => {
-  for (const [how, bytes] of encodings) assert.equal(readTextFile(fileOf(bytes)), text, how);
+test('readTextFile returns the same text with a byte order mark, any line ending, or gzip', () => {
+  for (const [name, contents] of variants)
+    assert.equal(readTextFile(fileOf(contents, name)), text, name);
   assert.equal(readTextFile(fileOf('')), '');
 });
 
-test('readTextChunks returns the same text as readTextFile, except for line endings', () => {
-  const long = 'é\n'.repeat(300_000);
+test('characters and line endings that span two chunks are read whole', () => {
+  const long = 'é\r\n€'.repeat(300_000);
   assert.equal([...readTextChunks(fileOf(`\uFEFF${long}`))].join(''), long);
-  for (const [how, bytes] of encodings) {
-    const read = [...readTextChunks(fileOf(bytes))].join('');
-    assert.equal(read.replaceAll(/\r\n?/g, '\n'), text, how);
+  assert.equal(readTextFile(fileOf(long)), long.replaceAll('\r', ''));
+});
+
+test('readTextChunks drops an incomplete last character, and readTextFile rejects it', () => {
+  const path = fileOf(Buffer.from('a€').subarray(0, -1));
+  assert.equal([...readTextChunks(path)].join(''), 'a');
+  assert.throws(() => readTextFile(path), /is not UTF-8 text/);
+});
+
+test('a file in another encoding, or a binary file, is rejected with one message', () => {
+  const message = /file is not UTF-8 text: unpack it, or save it as UTF-8$/;
+  for (const contents of [
+    Buffer.from(text, 'latin1'),
+    Buffer.from(`\uFEFF${text}`, 'utf16le'),
+    Buffer.from('ASCII', 'utf16le'),
+    gzipSync(text),
+    'text, and then \0',
+  ]) {
+    const path = fileOf(contents);
+    assert.throws(() => readTextFile(path), { name: TextFileError.name, message });
+    assert.throws(() => [...readTextChunks(path)], { name: TextFileError.name, message });
   }
 });
 
-test('readTextFile rejects binary files and says what to do instead', () => {
-  const latin1 = Buffer.from('{:value 1}\n{:value "é"}\n', 'latin1');
-  const cases: readonly (readonly [bytes: Buffer | string, message: RegExp])[] = [
-    [latin1, /file:2: not in UTF-8; save the file as UTF-8/],
-    ['PK\x03\x04 and so on', /file is a zip archive: unpack it first/],
-    ['BZh91AY', /file is compressed with bzip2/],
-    ['JEPSEN\0\0\0\x01', /file is in Jepsen's binary format: use the history\.edn beside it/],
-    [Buffer.concat([Buffer.alloc(257, 'a'), Buffer.from('ustar\0')]), /is a tar archive/],
-    [gzipSync('half').subarray(0, 12), /is a corrupt gzip file/],
-    [deflateRawSync(Buffer.alloc(500)), /is not/],
-    ['text, and then \0', /is not a text file/],
-  ];
-  for (const [bytes, message] of cases) {
-    const path = fileOf(bytes);
-    assert.throws(
-      () => readTextFile(path),
-      (error) => error instanceof TextFileError && message.test(error.message),
-      `${message}`,
-    );
-  }
-  assert.throws(() => readTextFile(scratch), /cannot be read: it is a directory/);
+test('the error for an unreadable file names the file and the cause', () => {
+  const truncated = fileOf(gzipSync('half').subarray(0, 12), 'half.gz');
+  assert.throws(() => readTextFile(truncated), /half\.gz cannot be read: unexpected end of file/);
+  assert.throws(() => readTextFile(scratch), /cannot be read: EISDIR/);
   assert.throws(() => readTextFile(join(scratch, 'none')), /none cannot be read: ENOENT/);
 });

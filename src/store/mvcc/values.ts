@@ -7,7 +7,7 @@
  * each value that is read.
  */
 
-import { latin1 } from '../../common/latin1.ts';
+import { asBuffer } from '../../common/as-buffer.ts';
 import type { View } from './ordered-map.ts';
 import type { Bytes, KeyValue } from './requests.ts';
 import { awaited, type StepEnd, type Steps } from './steps.ts';
@@ -43,7 +43,7 @@ export function toPair(version: Version, value: Bytes | undefined): KeyValue {
 }
 
 export const textOf = (bytes: Bytes): string =>
-  typeof bytes === 'string' ? bytes : latin1(bytes, 0, bytes.length);
+  typeof bytes === 'string' ? bytes : asBuffer(bytes).toString('latin1');
 
 export function* pairOf(values: Values, version: Version): Steps<KeyValue> {
   const found = findPair(values, version);

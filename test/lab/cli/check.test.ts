@@ -57,9 +57,8 @@ test('check detects the history format from the content, not the file name', () 
     ['HISTORY.EDN', (read) => `[${edn(read)}]`],
     ['history.edn.gz', (read) => gzipSync(edn(read))],
     ['history.json', (read) => `[\n${jsonEvents(read).join(',\n')}\n]`],
-    ['history.jsonl', (read) => Buffer.from(`\uFEFF${jsonEvents(read).join('\r\n')}`, 'utf16le')],
+    ['history.jsonl', (read) => `\uFEFF${jsonEvents(read).join('\r\n')}`],
     ['history.txt', columns],
-    ['issue.md', (read) => `\`\`\`clj\n${edn(read).trimStart()}\`\`\`\n`],
   ];
   for (const [name, of] of formats) {
     const right = check(name, of('7'));
@@ -165,12 +164,6 @@ test('workload detection ignores field order, commas and line breaks', () => {
   );
 });
 
-test('check reads the first fenced block of a Markdown file, and reports line numbers of the file', () => {
-  const page = (read: string): string => `It went wrong:\n\n~~~clojure\n${edn(read)}~~~\nWhy?\n`;
-  assert.equal(check('issue.md', page('7')).status, 0);
-  assert.match(check('issue.md', page('8')).output, /lines 7–8/);
-});
-
 test('check rejects a file that contains two histories', () => {
   const list = `[${edn('7')}]`;
   const array = `[${jsonEvents('7').join(',')}]`;
@@ -264,7 +257,8 @@ test('check explains why a file is not a history', () => {
     ['{\n  "verdict": "valid"\n}\n', /this is a results file/],
     ['<!DOCTYPE html>\n<html>', /this is an HTML page/],
     ["{'process': 0, 'type': 'invoke'}\n", /a Python dict, not JSON/],
-    ['PK\x03\x04', /is a zip archive/],
+    ['PK\x03\x04\x14\0', /is not UTF-8 text/],
+    [`\`\`\`clj\n${edn('7')}\`\`\`\n`, /line 1: unknown format/],
     ['Dear all,\nhere is the history.\n', /line 1: unknown format: expected EDN, JSON or/],
     [edn('7').replace(':type :ok', ':type :done'), /line 2: :type is :done/],
     [`[${jsonEvents('7').join(',')}`, /unterminated array of events/],
@@ -279,7 +273,7 @@ test('check explains why a file is not a history', () => {
   writeFileSync(join(run, 'history.edn'), '');
   assert.match(
     runInProcess(checkCommand, run).output,
-    /run cannot be read: it is a directory; its history is .*run\/history\.edn/,
+    /run cannot be read: EISDIR.*; its history is .*run\/history\.edn/,
   );
 });
 

@@ -175,14 +175,11 @@ test('each trace event is read with its file and line number', () => {
   );
 });
 
-test('a trace can be read from a gzip or UTF-16 file', () => {
+test('a trace can be read from a .gz file', () => {
   const path = fileOf(lines);
   const expected = [...readTrace(path).events];
-  const text = readFileSync(path, 'utf8');
-  for (const bytes of [gzipSync(text), Buffer.from(`\uFEFF${text}`, 'utf16le')]) {
-    writeFileSync(path, bytes);
-    assert.deepEqual([...readTrace(path).events], expected);
-  }
+  writeFileSync(`${path}.gz`, gzipSync(readFileSync(path)));
+  assert.deepEqual([...readTrace(`${path}.gz`).events], expected);
 });
 
 test('a truncated trace line is ignored at the end of the file, but not in the middle', () => {

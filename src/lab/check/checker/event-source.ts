@@ -27,9 +27,7 @@ const nonHistoryFiles: readonly (readonly [beginning: RegExp, what: string])[] =
  *
  * @throws MalformedHistory if the input is malformed, either immediately or during iteration
  */
-export function eventsIn(input: string): EventSource {
-  // Text copied from a Markdown page may include the fences of its code block.
-  const text = /^\s*```/.test(input) ? input.replaceAll(/^[ \t]*```.*$/gm, '') : input;
+export function eventsIn(text: string): EventSource {
   const [, problem] = nonHistoryFiles.find(([pattern]) => pattern.test(text)) ?? [];
   if (problem !== undefined) throw new MalformedHistory(1, problem);
   const reiterable = <T>(read: (text: string) => Iterator<T>): Iterable<T> => ({
@@ -38,17 +36,5 @@ export function eventsIn(input: string): EventSource {
   if (/^[\s[]*\{\s*"/.test(text)) return { notation: 'json', events: reiterable(readJsonEvents) };
   if (/^\s*($|[[({#;,])/.test(text)) return { notation: 'edn', events: reiterable(readEdnEvents) };
   if (isHistoryTxt(text)) return { notation: 'edn', events: reiterable(readHistoryTxt) };
-  const block = firstBlock(text);
-  if (block !== null) return eventsIn(block);
   throw new MalformedHistory(1, "unknown format: expected EDN, JSON or Jepsen's history.txt");
-}
-
-/**
- * Extracts the first fenced code block from Markdown, padded with blank lines to preserve line numbers. Returns null if
- * there is none.
- */
-function firstBlock(page: string): string | null {
-  const found = /^[ \t]*(```|~~~).*\n([\s\S]*?)^[ \t]*\1/m.exec(page);
-  if (found === null) return null;
-  return `${page.slice(0, found.index).replace(/.+/g, '')}\n${found[2]}`;
 }

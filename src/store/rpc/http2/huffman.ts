@@ -1,7 +1,5 @@
 /** The Huffman code of HPACK (RFC 7541, appendix B), and its decoder. */
 
-import { latin1 } from '../../../common/latin1.ts';
-
 /**
  * The symbols, grouped by the length of their code in bits. This is a canonical Huffman code: codes are assigned in
  * this order, so they can be derived from their lengths.
@@ -118,7 +116,7 @@ export function decodeHuffman(bytes: Uint8Array, from: number, to: number): stri
     // At the end there may be fewer than eight bits. They are padded with zeros for the lookup.
     const isEnd = heldBits < 8;
     // The string is complete if the remaining bits are all ones, which is HPACK's padding.
-    if (isEnd && held === (1 << heldBits) - 1) return latin1(text, 0, length);
+    if (isEnd && held === (1 << heldBits) - 1) return text.toString('latin1', 0, length);
     const entry = shortCodeTable[
       isEnd ? held << (8 - heldBits) : held >>> (heldBits - 8)
     ] as number;

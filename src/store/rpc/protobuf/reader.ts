@@ -1,6 +1,6 @@
 /** Reads the primitives of the protobuf wire format. */
 
-import { asBuffer, latin1 } from '../../../common/latin1.ts';
+import { asBuffer } from '../../../common/as-buffer.ts';
 import { bigLeb128At, readLeb128 } from '../../../common/leb128.ts';
 
 /** Thrown when the input is not a valid protobuf message. */
@@ -58,7 +58,6 @@ export class Reader {
     if (length === 0) return '';
     const start = this.at;
     this.at = start + length;
-    if (encoding === 'latin1') return latin1(this.bytes, start, this.at);
     return this.bytes.toString(encoding, start, this.at);
   }
 

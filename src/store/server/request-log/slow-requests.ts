@@ -1,6 +1,6 @@
 /** Logs slow requests with their likely cause. */
 
-import { latin1 } from '../../../common/latin1.ts';
+import { asBuffer } from '../../../common/as-buffer.ts';
 import { ctl, phrase, setting } from '../../../common/phrase.ts';
 import { type NodeId, quorumValue } from '../../../raft/index.ts';
 import type { Clock } from '../../../replica/index.ts';
@@ -117,7 +117,9 @@ function interceptorOf(
   let sampledMs = Number.NEGATIVE_INFINITY;
   return (request, call) => {
     const requestBytes = request.length;
-    const start = findKeys ? latin1(request, 0, Math.min(requestBytes, prefixBytes)) : '';
+    const start = findKeys
+      ? asBuffer(request).toString('latin1', 0, Math.min(requestBytes, prefixBytes))
+      : '';
     const term = member.raftTerm;
     return (error, durationMs, answerBytes) => {
       if (durationMs <= slowMs || clock.now() - sampledMs < sampleMs) return;

@@ -1,6 +1,6 @@
 /** A sorted map in a storage engine. Several maps share the engine, each under its own key prefix. */
 
-import { latin1 } from '../../../common/latin1.ts';
+import { asBuffer } from '../../../common/as-buffer.ts';
 import type {
   Entries as StoredEntries,
   KeyRange as StoredRange,
@@ -96,7 +96,7 @@ export class MapView<Value> implements View<Value> {
 
   #decode(entries: StoredEntries): Entries<Value> {
     return entries.map(([bytes, value]) => {
-      const key = latin1(bytes, 1, bytes.length);
+      const key = asBuffer(bytes).toString('latin1', 1);
       return [key, this.#map.format.decode(key, value)];
     });
   }

@@ -6,7 +6,7 @@
  *     value     0 and the bytes, or 1 and a block of LZ4
  */
 
-import { asBuffer } from '../../../common/latin1.ts';
+import { asBuffer } from '../../../common/as-buffer.ts';
 import { type Cursor, leb128Bytes, readLeb128, writeLeb128 } from '../../../common/leb128.ts';
 import type { Bytes, KeyValue } from '../../mvcc/requests.ts';
 import type { ChangeRecord, Version } from '../../mvcc/versions.ts';

@@ -53,10 +53,9 @@ test('the report shows links as cut exactly during the partitions', () => {
   assert.deepEqual(links, ['>>.', 'xx.', 'xx.', '>>.']);
 });
 
-test('metric sample files can be read regardless of their line endings and encoding', (t) => {
+test('metric sample files can be read with CRLF line endings and a byte order mark', (t) => {
   const run = copyOfRun(t);
   edit(run, 'n0', (text) => `\ufeff${text.replaceAll('\n', '\r\n')}`);
-  edit(run, 'n1', (text) => Buffer.from(`\ufeff${text}`, 'utf16le'));
   const expected = { byNode: recordedSamples, zeroMs: 0, problems: [] };
   assert.deepEqual(readSamples(run, recordedRun.nodes, 0), expected);
 });

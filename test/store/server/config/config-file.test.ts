@@ -65,15 +65,10 @@ const sameFlags =
   --strict-reconfig-check=false --cert-file=a.crt --key-file=a.key --trusted-ca-file=ca.crt --peer-cert-file=peer.crt
   --peer-key-file=a.key --peer-trusted-ca-file=ca.crt --log-outputs=stderr`.split(/\s+/);
 
-test('a config file is equivalent to its flags, in every encoding and with every line ending', () => {
+test('a config file is equivalent to its flags, with a byte order mark and CRLF too', () => {
   const expected = settingsOf(parseMemberFlags([...sameFlags, '--data-dir=/var/lib/a b#c'], {}));
   const windows = `\ufeff${configYaml.replaceAll('\n', '\r\n')}`;
-  for (const contents of [
-    configYaml,
-    configYaml.trim(),
-    windows,
-    Buffer.from(windows, 'utf16le'),
-  ]) {
+  for (const contents of [configYaml, configYaml.trim(), windows]) {
     const flags = read(contents);
     assert.deepEqual([settingsOf(flags), warnings(flags)], [expected, []]);
   }
@@ -131,7 +126,7 @@ test('config file errors include the file name and line', () => {
       /etcd.yml:2: invalid setting name "%C2%A0%C2%A0cert-file"/,
     ],
     ['a: &a {}\n<<: *a', /etcd.yml:2: << must be the first key/],
-    [Buffer.from('\nname: caf\xe9', 'latin1'), /etcd.yml:2: not in UTF-8/],
+    [Buffer.from('\nname: caf\xe9', 'latin1'), /etcd.yml is not UTF-8 text/],
     ['#'.repeat(300_000), /etcd.yml is too long/],
   ];
   for (const [contents, reason] of invalid) {

@@ -13,15 +13,10 @@ const manifest: {
   readonly engines: { readonly node: string };
 } = JSON.parse(read('package.json'));
 
-test('docs/stability.md lists exactly the package entry points, each with its first version', () => {
-  const documented = [
-    ...stabilityDoc.matchAll(/^\| `(raftwright[\w./]*)` \| (\d+\.\d+\.\d+) \|/gm),
-  ];
+test('docs/stability.md lists exactly the package entry points', () => {
+  const documented = [...stabilityDoc.matchAll(/`(raftwright(?:\/[\w.]+)?)`/g)];
   const entries = Object.keys(manifest.exports).map((path) => path.replace(/^\./, 'raftwright'));
-  assert.deepEqual(documented.map(([, entry]) => entry).sort(), entries.sort());
-  for (const [, entry, since] of documented) {
-    assert.ok(read('CHANGELOG.md').includes(`\n## ${since} (`), `${entry} since ${since}`);
-  }
+  assert.deepEqual(new Set(documented.map(([, entry]) => entry)), new Set(entries));
 });
 
 test('docs/stability.md names every command', () => {

@@ -1,4 +1,4 @@
-/** CHANGELOG.md has the same structure for each version. */
+/** CHANGELOG.md describes the newest version in full, and keeps only what an upgrade needs of older ones. */
 
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
@@ -25,30 +25,23 @@ test("the changelog starts with the package's version, and each older version na
   assert.equal(older.at(-1), '0.1.0 (commit 020f429)');
 });
 
-const isGroupedByProduct = ({ title }: { title: string }): boolean => !/^0\.[1-6]\./.test(title);
-
-test('from 0.7.0 on, a changelog version is short, and lists the corrections of each product first', () => {
+test('the newest changelog version is short, and lists the corrections of each product first', () => {
   const kinds = ['Fixed', 'Added', 'Changed'];
-  for (const { title, body } of versions.filter(isGroupedByProduct)) {
-    assert.ok(body.split('\n').length <= 80, title);
-    const sections = sectionsOf(body, '###').filter((it) => it.title !== 'Security');
-    assert.equal(sections.shift()?.title, 'Upgrade', title);
-    for (const product of sections) {
-      const found = product.body.split('\n').map((line) => /^- (\w+): /.exec(line)?.[1]);
-      const sorted = kinds.flatMap((kind) => found.filter((it) => it === kind));
-      assert.deepEqual(found, sorted, `${title}: ${product.title}`);
-    }
+  const body = versions[0]?.body ?? '';
+  assert.ok(body.split('\n').length <= 80);
+  const sections = sectionsOf(body, '###').filter((it) => it.title !== 'Security');
+  assert.equal(sections.shift()?.title, 'Upgrade');
+  for (const product of sections) {
+    const found = product.body.split('\n').map((line) => /^- (\w+): /.exec(line)?.[1]);
+    const sorted = kinds.flatMap((kind) => found.filter((it) => it === kind));
+    assert.deepEqual(found, sorted, product.title);
   }
 });
 
-test('each earlier changelog version has Security and Upgrade before Fixed, Added and Changed', () => {
-  for (const { title, body } of versions.filter((it) => !isGroupedByProduct(it))) {
-    const first = /^0\.[1-4]\./.test(title) ? ['Upgrade', 'Security'] : ['Security', 'Upgrade'];
-    const found = sectionsOf(body, '###').map((section) => section.title);
-    const expected = [...first, 'Fixed', 'Added', 'Changed'].filter((name) => found.includes(name));
-    assert.deepEqual(found, expected, title);
-    assert.ok(body.startsWith('### '), title);
-    assert.equal(found.includes('Upgrade'), !title.startsWith('0.1.0 '), title);
+test('older changelog versions list only security fixes and upgrade steps', () => {
+  for (const { title, body } of versions.slice(1, -1)) {
+    const headings = sectionsOf(body, '###').map((section) => section.title);
+    assert.match(headings.join(), /^(Security,)?Upgrade$/, title);
   }
 });
 

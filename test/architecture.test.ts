@@ -256,8 +256,18 @@ test('the member layer does not import the state module, so writes must pass thr
   }
 });
 
-/** The layers of src/lab, lowest first, and its package entry point. */
-const labLayers = ['model', 'check', 'show', 'simulate', 'run', 'teach', 'cli', 'simulator.ts'];
+/** The layers of src/lab, lowest first, and its package entry points. */
+const labLayers = [
+  'model',
+  'check',
+  'show',
+  'simulate',
+  'run',
+  'teach',
+  'cli',
+  'checker.ts',
+  'simulator.ts',
+];
 
 const withinLab = imports.filter(
   ({ from, to }) => from.startsWith('lab/') && to.startsWith('lab/'),

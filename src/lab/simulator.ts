@@ -13,9 +13,7 @@
  * ```
  */
 
-export type { SnapshotFormat } from '../machine/encoded-snapshots.ts';
-export type * from '../machine/machine.ts';
-export type { SessionLimits } from '../machine/sessions.ts';
+export type { StateMachine } from '../machine/machine.ts';
 export type {
   BrokenEvent,
   ClientEvent,
@@ -24,21 +22,21 @@ export type {
   Happening,
   NetworkEvent,
   NodeEvent,
+  StateSummary,
+  TraceEvent,
 } from '../observe/trace/format.ts';
-export type * from '../raft/index.ts';
-export type { Operation } from '../replica/index.ts';
 export type { SimulatedDiskFaults } from './model/disk/simulated-disk.ts';
 export type { SurvivalChances } from './model/disk/survival.ts';
-export { type Faults, noFaults } from './simulate/raft/faults.ts';
+export type { Faults } from './simulate/raft/faults.ts';
 export type { FileFaults } from './simulate/raft/node-log-store.ts';
 export { drawPlan, type Plan, type PlanChanges } from './simulate/raft/plan.ts';
-export { runPlan, type SimulateOptions, simulate } from './simulate/raft/simulate.ts';
+export { type SimulateOptions, simulate } from './simulate/raft/simulate.ts';
 export type {
   SimulationCounts,
   SimulationOptions,
   SimulationResult,
-} from './simulate/raft/simulation.ts';
-export type { OnEvent, StateSummary, TraceEvent } from './simulate/raft/trace.ts';
+} from './simulate/raft/simulation-result.ts';
+export type { OnEvent } from './simulate/raft/trace.ts';
 export type { Net, Violation } from './simulate/raft/violation.ts';
 export {
   type ExplainOptions,

@@ -42,24 +42,12 @@ export { LocalNetwork, type LocalNetworkOptions } from '../cluster/transport/loc
 export type { Lane, Links, Network, NetworkPlace } from '../cluster/transport/network.ts';
 export type { TcpNetworkOptions, TcpObserver, Verifier } from '../cluster/transport/tcp/options.ts';
 export { TcpNetwork } from '../cluster/transport/tcp-network.ts';
-export type { SnapshotFormat } from '../machine/encoded-snapshots.ts';
-export type { ExactNumber, Json } from '../machine/json.ts';
+export type { Json } from '../machine/json.ts';
 export { bytesFormat, jsonFormat } from '../machine/json-format.ts';
 export { linesFormat } from '../machine/lines-format.ts';
-export type * from '../machine/machine.ts';
-export type { SessionCommand, SessionOwner } from '../machine/session-command.ts';
-export type * from '../observe/metrics/index.ts';
-export type * from '../persistence/index.ts';
-export type * from '../raft/index.ts';
-export {
-  type Cancel,
-  type Clock,
-  type Operation,
-  type Outcome,
-  type RefusedReason,
-  realClock,
-  type UnknownReason,
-} from '../replica/index.ts';
+export type { Assembler, StateMachine } from '../machine/machine.ts';
+export type { Cancel, Clock } from '../replica/clock.ts';
+export type { Operation, Outcome, RefusedReason, UnknownReason } from '../replica/operation.ts';
 export type { LinkMeasures } from '../replica/transport.ts';
 export type { Divergence } from './divergence/divergence.ts';
 export { type ControlReason, OperationError, type OperationReason } from './errors.ts';

@@ -173,7 +173,7 @@ function checkOptionNamesAndTypes<C, Q, R, S>(options: NodeOptions<C, Q, R, S>):
     checkOptionTypes<StorageOptions>('storage', storage, storageOptions);
     const { directory, store }: StorageOptions = storage;
     if (directory === '') throw new TypeError('storage.directory must be a non-empty path');
-    if (store) checkMethod('storage.store', store, 'load', 'a Store');
+    if (store) checkMethod('storage.store', store, 'load', 'a LogStore');
   }
   const { network } = options;
   if (network) checkMethod('network', network, 'open', 'a Network, such as new TcpNetwork(…)');

@@ -47,9 +47,7 @@ export interface NodeStatus extends RaftStatus {
   readonly damage: CorruptionEvent | null;
 }
 
-/**
- * The subset of `NodeSupervisor` that `RaftNode` uses. It keeps the supervisor out of the published type declarations.
- */
+/** The subset of `NodeSupervisor` that `RaftNode` uses. */
 interface NodeLifecycle<Query> {
   readonly replica: CurrentReplica<Query>;
   readonly ending: Shutdown;

@@ -2,7 +2,6 @@
 
 import type { SnapshotFormat } from './encoded-snapshots.ts';
 import { estimateJsonSize, objectOf, pairOf, required } from './fields.ts';
-import { jsonFormat } from './json-format.ts';
 import {
   type KeyValueCommand,
   KeyValueMachine,
@@ -56,9 +55,6 @@ export const keyValueSnapshotFormat: SnapshotFormat<KeyValueSnapshot> = immutabl
   (snapshot) => snapshot,
   (items) => items.map((item) => pairOf(item, 'a snapshot item')),
 );
-
-/** The format of a result in a snapshot: JSON in UTF-8. */
-export const keyValueResultFormat: SnapshotFormat<KeyValueResult> = jsonFormat(parseKeyValueResult);
 
 /** The approximate size of a result in bytes. Most results contain no value. */
 export function sizeOfKeyValueResult(result: KeyValueResult): number {

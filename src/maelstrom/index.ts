@@ -14,14 +14,9 @@
  * ```
  */
 
-export type { SnapshotFormat } from '../machine/encoded-snapshots.ts';
 export { ExactNumber, type Json } from '../machine/json.ts';
-export type { MachineKit } from '../machine/machine-kit.ts';
-export type { SessionLimits } from '../machine/sessions.ts';
-export type { Definition } from '../observe/metrics/definition.ts';
-export type * from '../replica/index.ts';
-export { realClock } from '../replica/index.ts';
-export { errorCodes, isDefiniteCode, RpcError } from './errors.ts';
+export type { Observer } from '../replica/observer.ts';
+export { errorCodes, RpcError } from './errors.ts';
 export type { Body, MaelstromMessage } from './message.ts';
 export {
   type Handler,
@@ -32,10 +27,10 @@ export {
   type RequestContext,
   type RpcOptions,
 } from './node.ts';
-export type { ServingReplica, ServingSessions, WorkloadObserver } from './observer.ts';
+export type { WorkloadObserver } from './observer.ts';
 export { errorReply } from './outcome-reply.ts';
 export type { MessageSink } from './output.ts';
-export { field, integerField, textField } from './request-fields.ts';
+export { integerField, textField } from './request-fields.ts';
 export type { ServeOptions } from './serve-options.ts';
 export { serveWorkload } from './serve-workload.ts';
 export { KeyValueService, TimestampService } from './services.ts';

@@ -7,12 +7,10 @@ import type {
   KeyValueQuery,
   KeyValueResult,
 } from '../machine/key-value.ts';
-import type { SessionCommand, SessionResult } from '../machine/session-command.ts';
-import type { WireFormat } from '../replica/index.ts';
+import type { SessionCommand } from '../machine/session-command.ts';
 import type { MaelstromNode } from './node.ts';
 import type { ServeOptions } from './serve-options.ts';
 import { serveWorkload } from './serve-workload.ts';
-import { sessionWireFormat } from './transport/peer-transport.ts';
 import { workloadLogFormat } from './workload-store.ts';
 import { linKv } from './workloads/lin-kv.ts';
 
@@ -25,12 +23,6 @@ export type LinKvOptions = ServeOptions<
 
 /** A key-value command wrapped with its client session, as stored in the Raft log. */
 export type LoggedCommand = SessionCommand<KeyValueCommand>;
-
-/** The format of commands and results in messages between nodes. */
-export const linKvWireFormat: WireFormat<
-  LoggedCommand,
-  SessionResult<KeyValueResult>
-> = sessionWireFormat(linKv.machine);
 
 /** Encodes and decodes lin-kv commands for the log store. */
 export const loggedCommandFormat: SnapshotFormat<LoggedCommand> = workloadLogFormat(linKv.machine);

@@ -76,8 +76,6 @@ export interface NodeOptions {
   readonly maxLineBytes?: number;
   /** After the input ends, how long to wait for running handlers, and again for the output to flush, in ms. */
   readonly maxDrainMs?: number;
-  /** The first `msg_id`. Default: random, so that a late reply from before a restart matches no new request. */
-  readonly firstMsgId?: number;
 }
 
 const optionKinds: OptionKinds<NodeOptions> = {
@@ -89,7 +87,6 @@ const optionKinds: OptionKinds<NodeOptions> = {
   observer: 'object',
   maxLineBytes: 'number',
   maxDrainMs: 'number',
-  firstMsgId: 'number',
 };
 
 /** The timeout and abort signal of an RPC. */
@@ -164,7 +161,8 @@ export class MaelstromNode {
     this.#writer = options.sink ?? lineWriterTo(options.output, onLine);
     this.#maxLineBytes = options.maxLineBytes ?? defaultMaxLineBytes;
     this.#maxDrainMs = options.maxDrainMs ?? 1000;
-    this.#nextMsgId = options.firstMsgId ?? randomInt(2 ** 47);
+    // A random start keeps a late reply from before a restart from matching a new request.
+    this.#nextMsgId = randomInt(2 ** 47);
   }
 
   /** This node's name. Throws before `init` has arrived. */

@@ -23,7 +23,7 @@ export type ServingSessions = Pick<
 
 /** A replica observer that also receives Maelstrom-level events, such as client requests and replies. */
 export interface WorkloadObserver<Machine = unknown> extends Observer {
-  /** Called once the replica has started. `sessions` is the deduplication layer that wraps the state machine. */
+  /** @internal Called once the replica has started. `sessions` is the deduplication layer that wraps the state machine. */
   onStart?(replica: ServingReplica, machine: Machine, sessions: ServingSessions): void;
   /** A malformed message from a peer was dropped. */
   onMalformedPeerMessage?(from: string, fault: string): void;

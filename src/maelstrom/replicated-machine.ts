@@ -39,7 +39,7 @@ export interface RaftService<Command, Query, Result> {
 export interface ReplicationOptions<Command, Query, Result, Machine>
   extends Omit<
     ServeOptions<Command, Query, Result, Machine>,
-    'createStore' | 'requestTimeoutMs' | 'isUnderMaelstrom' | 'warmUp'
+    'createStore' | 'requestTimeoutMs' | 'isUnderMaelstrom'
   > {
   readonly openStore: () => Promise<OpenedStore<Command>>;
 }

@@ -2,9 +2,11 @@
 
 import { checkOptionTypes, type OptionKinds } from '../common/options.ts';
 import type { StateMachine } from '../machine/machine.ts';
+import type { SessionCommand } from '../machine/session-command.ts';
 import type { SessionLimits } from '../machine/sessions.ts';
+import type { LogStore } from '../persistence/log-store.ts';
 import { defaultSettings, type Settings, settingsForSize } from '../raft/index.ts';
-import type { Clock, ReplicaOptions } from '../replica/index.ts';
+import type { Clock } from '../replica/clock.ts';
 import type { WorkloadObserver } from './observer.ts';
 
 /** How a node runs a workload: its store, its time limits, and its observer. */
@@ -13,7 +15,7 @@ export interface ServeOptions<Command, Query, Result, Machine> {
    * Creates the log store. By default, a node in a test uses temporary files, which survive when its process is killed.
    * Outside a test, it keeps the log in memory.
    */
-  readonly createStore?: () => ReplicaOptions<Command, Query, Result>['store'];
+  readonly createStore?: () => LogStore<SessionCommand<Command>>;
   /** The random seed for the whole cluster. Each node derives its own seed from it. */
   readonly seed: number;
   /**
@@ -43,8 +45,6 @@ export interface ServeOptions<Command, Query, Result, Machine> {
   readonly snapshotEntries?: number | null;
   /** The length of a tick, in milliseconds. */
   readonly tickMs?: number;
-  /** Runs before the reply to `init`. Skipped after a restart, because clients are already waiting. */
-  readonly warmUp?: () => Promise<void>;
   /** Wraps the state machine, for example to record its inputs. */
   readonly wrapMachine?: (
     machine: StateMachine<Command, Query, Result, Uint8Array>,
@@ -64,7 +64,6 @@ const optionKinds: OptionKinds<ServeOptions<never, never, never, never>> = {
   sessionLimits: 'object',
   snapshotEntries: 'number',
   tickMs: 'number',
-  warmUp: 'function',
   wrapMachine: 'function',
 };
 

@@ -6,7 +6,7 @@ import { realClock } from '../replica/index.ts';
 import type { MaelstromNode } from './node.ts';
 import { Deadlines } from './quirks/deadlines.ts';
 import { findLauncher, isTestHarness } from './quirks/launcher.ts';
-import { isKnownRestart, storeForRun, useCustomStore } from './quirks/run-store.ts';
+import { storeForRun, useCustomStore } from './quirks/run-store.ts';
 import { ReplicatedMachine } from './replicated-machine.ts';
 import { handleRequests } from './requests.ts';
 import { checkServeOptions, type ServeOptions } from './serve-options.ts';
@@ -26,13 +26,7 @@ export function serveWorkload<
   options: ServeOptions<Command, Query, Result, Machine>,
 ): void {
   checkServeOptions(options);
-  const {
-    clock = realClock,
-    observer = {},
-    requestTimeoutMs = null,
-    createStore,
-    warmUp,
-  } = options;
+  const { clock = realClock, observer = {}, requestTimeoutMs = null, createStore } = options;
   const detectedLauncher = findLauncher();
   // A custom clock outside a test harness implies a simulation, which must not wait for real file I/O.
   const launcher = clock === realClock || isTestHarness(detectedLauncher) ? detectedLauncher : null;
@@ -41,8 +35,6 @@ export function serveWorkload<
 
   const openStore = async (): Promise<OpenedStore<Command>> => {
     const runStore = createStore ? null : await storeForRun(node, workload, launcher);
-    const isRestarted = runStore?.mayHaveData || isKnownRestart(node, launcher);
-    if (!isRestarted) await warmUp?.();
     return runStore ?? useCustomStore(node, createStore?.() ?? new MemoryStore(), launcher);
   };
   const raft = new ReplicatedMachine(node, workload.machine, { ...options, openStore });

@@ -1,6 +1,5 @@
 /**
- * File-backed and in-memory log stores, and a conformance suite for testing your own store. This module also exports
- * all types of the core, because stores hold them.
+ * File-backed and in-memory log stores, and a conformance suite for testing your own store.
  *
  * ```ts
  * import { FileStore, nodeDisk } from 'raftwright/storage';
@@ -16,15 +15,10 @@
  * ```
  */
 
-export type * from '../raft/index.ts';
-
-export {
-  type FailingStoreHarness,
-  failingStoreConformance,
-  type StoreHarness,
-  type StoreRule,
-  storeConformance,
-} from './conformance.ts';
+export type { FailingStoreHarness } from './conformance/failing.ts';
+export type { StoreRule } from './conformance/rule.ts';
+export type { StoreHarness } from './conformance/store-tester.ts';
+export { failingStoreConformance, storeConformance } from './conformance.ts';
 export type { Disk, DiskFile, ReadableFile } from './disk/disk.ts';
 export { type DiskObserver, type NodeDiskOptions, nodeDisk } from './disk/node-disk.ts';
 export { FileStore } from './file-store.ts';
@@ -33,7 +27,6 @@ export type { CommandFormat } from './log/log-record.ts';
 export type { LogUsage } from './log/segment-sizes.ts';
 export type {
   LogStore,
-  LogStore as Store,
   OpenSnapshot,
   SnapshotPart,
   StoredLog,

@@ -74,6 +74,7 @@ import {
   type Membership,
   type NodeId,
   type SnapshotMeta,
+  type Term,
 } from './types.ts';
 
 /** The initial state of a core, either for a new cluster or recovered from storage after a restart. */
@@ -97,12 +98,20 @@ export interface RaftOptions<Command> {
   readonly entries?: readonly Entry<Command>[];
 }
 
+/** The variables of Figure 2 that a driver may read. */
+export interface NodeView {
+  readonly id: NodeId;
+  readonly currentTerm: Term;
+  readonly commitIndex: LogIndex;
+  readonly appliedIndex: LogIndex;
+}
+
 /**
  * Raft for one node, as a deterministic state machine: the same inputs give the same effects. It
  * has no clock, randomness or I/O of its own.
  *
  * A driver passes each event to `step`, calls `drain`, and executes the effects in order.
- * `Effect` states the rules for drivers. `Replica` of `raftwright/replica` is such a driver.
+ * `Effect` states the rules for drivers. examples/minimal-node.ts has a short one.
  */
 export class Raft<Command> {
   readonly #state: RaftState<Command>;
@@ -123,18 +132,12 @@ export class Raft<Command> {
     return new Raft(createState(options));
   }
 
-  /** Creates a core that continues exactly where `save` was called. It copies the saved state. */
+  /** @internal Creates a core that continues exactly where `save` was called. It copies the saved state. */
   static load<Command>(saved: RaftState<Command>): Raft<Command> {
-    // Supply defaults for fields that are missing from states saved by earlier versions.
-    const { campaigns = 0, unansweredPreVotes = 0, links = [], isBehind = false } = saved;
-    const state = structuredClone({ ...saved, campaigns, unansweredPreVotes, links, isBehind });
-    for (const { mode } of state.role.kind === 'leader' ? state.role.progress : []) {
-      if (mode.kind === 'replicate') mode.grownBytes ??= 0;
-    }
-    return new Raft(state);
+    return new Raft(structuredClone(saved));
   }
 
-  /** Copies the complete state of this core: plain data, which can be stored as JSON. */
+  /** @internal Copies the complete state of this core: plain data, which can be stored as JSON. */
   save(): RaftState<Command> {
     return structuredClone(this.#state);
   }
@@ -195,8 +198,13 @@ export class Raft<Command> {
     return role.kind === 'follower' ? idleTicksOf(this.#state, role) : 1;
   }
 
-  /** A live, read-only view of the core's state, for checkers and tracing. It is not a copy. */
-  get view(): RaftView {
+  /** This node's ID, term and progress. Unlike `status()`, it is not a copy: it changes with each step. */
+  get view(): NodeView {
+    return this.#state;
+  }
+
+  /** @internal The complete state, for this package's driver and checkers. It is not a copy. */
+  get state(): RaftView {
     return this.#state as RaftView;
   }
 

@@ -49,9 +49,7 @@ export class CoreRequests<Command, Query, Result> {
     onOutcome: OutcomeCallback<Result>,
   ): void {
     const requestId = this.#open({ onOutcome });
-    const input = { kind: 'propose', requestId, command, bytes: sessionBytes + bytes } as const;
-    if (!this.#options.gather || command.kind !== 'command') return this.#driver.step(input);
-    this.#options.gather(command.command, () => this.#driver.step(input));
+    this.#driver.step({ kind: 'propose', requestId, command, bytes: sessionBytes + bytes });
   }
 
   /** Asks the core for a read index, at which the query is then answered. */

@@ -57,7 +57,7 @@ export class Driver<Command> {
 
   /** A live, read-only view of the core's state. */
   get view(): RaftView {
-    return this.#core.view;
+    return this.#core.state;
   }
 
   get isStopped(): boolean {
@@ -71,10 +71,10 @@ export class Driver<Command> {
   /** Passes an input to the core, and schedules a drain. Does nothing after a stop. */
   step(input: Input<SessionCommand<Command>>): void {
     if (this.#isStopped) return;
-    for (const tick of this.#ticks.beforeInput(this.#core.view)) this.step(tick);
+    for (const tick of this.#ticks.beforeInput(this.#core.state)) this.step(tick);
     try {
       this.#core.step(input);
-      this.#options.observer?.onStep?.(input, this.#core.view);
+      this.#options.observer?.onStep?.(input, this.#core.state);
     } catch (error) {
       // After a broken invariant, this replica must stop.
       this.halt(haltReasonOf(error), error, input);
@@ -94,7 +94,7 @@ export class Driver<Command> {
           break;
         }
         if (effects.some(speaksForNode) && !this.#ownsStorage()) break;
-        this.#options.observer?.onDrain?.(effects, this.#core.view);
+        this.#options.observer?.onDrain?.(effects, this.#core.state);
         for (const effect of effects) this.#host.execute(effect);
       }
     } catch (error) {
@@ -123,7 +123,7 @@ export class Driver<Command> {
 
   #onTimer(): void {
     this.#options.observer?.onTimer?.(this.#ticks.lateMs);
-    for (const tick of this.#ticks.atTimer(this.#core.view)) this.step(tick);
+    for (const tick of this.#ticks.atTimer(this.#core.state)) this.step(tick);
     this.#host.onTimer();
     this.setTimer();
   }

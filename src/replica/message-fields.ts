@@ -67,9 +67,3 @@ export function jsonFieldsOf(message: PeerMessage<unknown, unknown>): OutgoingFi
   }
   return fields;
 }
-
-/** Returns a message's JSON-serializable fields, without `kind`, `from` and `to`. */
-export function peerMessageFields(message: PeerMessage<unknown, unknown>): Fields {
-  const { type: _type, ...fields } = jsonFieldsOf(message);
-  return fields;
-}

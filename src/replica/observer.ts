@@ -23,19 +23,19 @@ export interface Beginning {
 
 /** Hooks that a replica calls after each event. They must not throw or call the replica. */
 export interface Observer {
-  /** The core was created from the store's contents. `core` is a live view of its state. */
+  /** @internal The core was created from the store's contents. `core` is a live view of its state. */
   onLoaded?(core: RaftView, beginning: Beginning): void;
-  /** The core has processed an input. `core` is its state afterwards. */
+  /** @internal The core has processed an input. `core` is its state afterwards. */
   onStep?(input: Input<unknown>, core: RaftView): void;
-  /** The core has returned effects, which are executed next. */
+  /** @internal The core has returned effects, which are executed next. */
   onDrain?(effects: readonly Effect<unknown>[], core: RaftView): void;
-  /** Called when `drain` returned no effects. The core's state may still have changed. */
+  /** @internal Called when `drain` returned no effects. The core's state may still have changed. */
   onIdle?(): void;
   /** The node's role, term or leader has changed. */
   onRoleChange?(change: RoleChange): void;
-  /** A message was handed to the transport. */
+  /** @internal A message was handed to the transport. */
   onSent?(message: PeerMessage<unknown, unknown>): void;
-  /** A message has arrived. It is processed next. */
+  /** @internal A message has arrived. It is processed next. */
   onReceived?(message: PeerMessage<unknown, unknown>): void;
   /** The core has dropped a message. */
   onDropped?(kind: MessageKind, from: NodeId, reason: DropReason): void;

@@ -59,7 +59,7 @@ const kinds: { readonly [K in PeerMessageKind]: true } = {
 export const peerMessageKinds = Object.keys(kinds) as readonly PeerMessageKind[];
 
 /**
- * Parses the fields that `peerMessageFields` wrote, and checks each one.
+ * Parses the fields that `jsonFieldsOf` wrote, and checks each one.
  *
  * @param fields the message without its kind and envelope, as parsed from JSON
  * @throws Error if the message is malformed

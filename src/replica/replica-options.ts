@@ -50,11 +50,6 @@ export interface ReplicaOptions<Command, Query, Result> {
    */
   readonly isLargeResult?: (result: Result) => boolean;
   /**
-   * A hook that can delay a command at the leader, so that the command shares a write and a message with later ones.
-   * The hook must call `propose` once, immediately or soon. Default: no delay.
-   */
-  readonly gather?: (command: Command, propose: () => void) => void;
-  /**
    * Called before a locally submitted command is first sent to a leader. Returns the command to send, or null to defer
    * it until the next tick. Default: the command is sent unchanged.
    */
@@ -126,7 +121,6 @@ const kinds: OptionKinds<ReplicaOptions<never, never, never>> = {
   machine: 'object',
   sizeOf: 'function',
   isLargeResult: 'function',
-  gather: 'function',
   beforeSend: 'function',
   beforeAppend: 'function',
   beforeApply: 'function',

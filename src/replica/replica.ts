@@ -100,8 +100,10 @@ export class Replica<Command, Query, Result> {
     const { id, membership, seed, settings = defaultSettings } = options;
     const coreOptions = { id, membership, seed, settings, ...(await load(options)) };
     const core = Raft.create<SessionCommand<Command>>(coreOptions);
-    const ticks = options.isHeld?.(core.view) ? 0 : headStartTicks(coreOptions.hardState, settings);
-    options.observer?.onLoaded?.(core.view, { options: coreOptions, headStartTicks: ticks });
+    const ticks = options.isHeld?.(core.state)
+      ? 0
+      : headStartTicks(coreOptions.hardState, settings);
+    options.observer?.onLoaded?.(core.state, { options: coreOptions, headStartTicks: ticks });
     for (let tick = 0; tick < ticks; tick++) core.step({ kind: 'tick' });
     return new Replica(options, core);
   }
@@ -113,7 +115,7 @@ export class Replica<Command, Query, Result> {
 
   /** Whether this node has failed to find a leader for several election timeouts. */
   get isLeaderless(): boolean {
-    return this.#core.view.campaigns > leaderlessCampaigns;
+    return this.#core.state.campaigns > leaderlessCampaigns;
   }
 
   /**
@@ -122,7 +124,7 @@ export class Replica<Command, Query, Result> {
    * Comparing with the leader's commit index would not suffice, because a new or deposed leader's may be too low.
    */
   get hasCaughtUp(): boolean {
-    return this.#core.view.appliedIndex >= this.#dispatcher.firstSessionIndex;
+    return this.#core.state.appliedIndex >= this.#dispatcher.firstSessionIndex;
   }
 
   /**
@@ -140,7 +142,7 @@ export class Replica<Command, Query, Result> {
     const { id, clock } = this.#options;
     const { leader } = this;
     if (leader === null || leader === id) return null;
-    return this.#stall.update(this.#core.view, this.#links.reaches(leader), clock.now());
+    return this.#stall.update(this.#core.state, this.#links.reaches(leader), clock.now());
   }
 
   /** The number of pending requests, including those forwarded by other nodes. */
@@ -247,7 +249,7 @@ export class Replica<Command, Query, Result> {
 
   /** The size of the entries in the log that the machine has not applied yet, in bytes. */
   get unappliedBytes(): number {
-    const { log, applyingIndex } = this.#core.view;
+    const { log, applyingIndex } = this.#core.state;
     const waiting = log.entries.slice(Math.max(0, applyingIndex - log.baseIndex));
     return waiting.reduce((sum, { bytes }) => sum + bytes, this.#effects.applyingBytes);
   }
@@ -315,7 +317,7 @@ export class Replica<Command, Query, Result> {
         const fits = (part: typeof message): boolean => !isBusy && hasRoomFor(part);
         return this.#driver.step({
           kind: 'receive',
-          message: trimAppend(message, fits, this.#core.view),
+          message: trimAppend(message, fits, this.#core.state),
         });
       }
       default:

@@ -1,6 +1,7 @@
 /** Checks histories of one class in a separate process, to measure its memory. */
 
-import { checkHistory, readJsonlHistory, type Verdict } from '../../src/lab/check/checker/index.ts';
+import { checkHistory, type Verdict } from '../../src/lab/check/checker/index.ts';
+import { readJsonlHistory } from '../lab/check/checker/json-lines.ts';
 import { type SimulatedHistoryOptions, simulatedHistory } from '../lab/check/checker/simulated.ts';
 import { wingGongSearch } from '../lab/check/checker/wing-gong-search.ts';
 

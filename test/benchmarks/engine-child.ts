@@ -6,8 +6,9 @@
 import { readdirSync, readFileSync, statSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { join } from 'node:path';
+import type { Disk } from '../../src/persistence/disk/disk.ts';
 import { createRandom, nextInteger } from '../../src/raft/index.ts';
-import { type Change, type Disk, Engine, nodeDisk } from '../../src/store/lsm/index.ts';
+import { type Change, Engine, nodeDisk } from '../../src/store/lsm/index.ts';
 import { repositoryFile } from '../support/process.ts';
 
 export interface EngineResults {

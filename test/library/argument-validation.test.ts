@@ -5,9 +5,11 @@ import { PassThrough } from 'node:stream';
 import { test } from 'node:test';
 import * as checker from '../../src/lab/check/checker/index.ts';
 import { VirtualClock } from '../../src/lab/model/time/virtual-clock.ts';
+import { runPlan } from '../../src/lab/simulate/raft/simulate.ts';
 import * as simulator from '../../src/lab/simulator.ts';
 import { LocalNetwork, startNode } from '../../src/library/index.ts';
-import { EchoMachine, SessionMachine } from '../../src/machine/index.ts';
+import { EchoMachine } from '../../src/machine/echo.ts';
+import { SessionMachine } from '../../src/machine/sessions.ts';
 import { KeyValueService, MaelstromNode } from '../../src/maelstrom/index.ts';
 import { Registry } from '../../src/observe/metrics/index.ts';
 import { Engine, nodeDisk } from '../../src/store/lsm/index.ts';
@@ -82,12 +84,12 @@ test('the simulator and the checkers reject invalid arguments', async () => {
   await assertRefused([
     [() => simulator.drawPlan(untyped({ seed: 1 })), /seed must be a number/],
     [() => simulator.drawPlan(1, untyped({ node: 3 })), /did you mean nodes/],
-    [() => simulator.runPlan(plan, untyped({ onEvents() {} })), /did you mean onEvent/],
+    [() => runPlan(plan, untyped({ onEvents() {} })), /did you mean onEvent/],
     [
       () => simulator.simulate(untyped({ seed: 1, workload() {} })),
       /machine is required when workload is set/,
     ],
-    [() => simulator.explainFailure(plan, simulator.runPlan, untyped({ runs: 1 })), /maxRuns/],
+    [() => simulator.explainFailure(plan, runPlan, untyped({ runs: 1 })), /maxRuns/],
     [() => checker.checkHistory(untyped([])), /readHistory/],
     [() => checker.checkHistory({ keys: [] }, untyped({ model: 'queue' })), /unknown option model/],
     [() => checker.checkKafka([], untyped({ linearisable: true })), /did you mean linearizable/],

@@ -13,7 +13,6 @@ import {
   bytesFormat,
   LocalNetwork,
   type LoggedCommand,
-  type LogStore,
   OperationError,
   type RaftNode,
   startNode,
@@ -21,6 +20,7 @@ import {
 import type { Text } from '../../src/library/machine/text.ts';
 import { type QueryRequest, TextMachine } from '../../src/library/machine/text-machine.ts';
 import { MemoryStore } from '../../src/persistence/index.ts';
+import type { LogStore } from '../../src/persistence/log-store.ts';
 import { asLogIndex } from '../../src/raft/index.ts';
 import type { Operation, Outcome } from '../../src/replica/index.ts';
 import { leaderOf, Sum, type SumNode, type SumOptions, startSumCluster } from './cluster.ts';

@@ -3,7 +3,8 @@
 import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
 import { VirtualClock } from '../../src/lab/model/time/virtual-clock.ts';
-import { type Settings, startNode, TcpNetwork } from '../../src/library/index.ts';
+import { startNode, TcpNetwork } from '../../src/library/index.ts';
+import type { Settings } from '../../src/raft/index.ts';
 import { eventLoopClock, freeAddresses, until } from '../cluster/transport/tcp-helpers.ts';
 
 /** A state machine that stores strings with many characters that JSON escapes. */

@@ -1,7 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { VirtualClock } from '../../src/lab/model/time/virtual-clock.ts';
-import { LocalNetwork, realClock, startNode } from '../../src/library/index.ts';
+import { LocalNetwork, startNode } from '../../src/library/index.ts';
+import { realClock } from '../../src/replica/clock.ts';
 import { stepClock, suspend } from '../support/suspend.ts';
 import { advanceUntilSettled, Sum } from './cluster.ts';
 

@@ -22,7 +22,7 @@ interface PausableNode {
 async function start(
   workload: string,
   nodeIds: readonly string[],
-  options: Pick<LinKvOptions, 'requestTimeoutMs' | 'isUnderMaelstrom' | 'warmUp'>,
+  options: Pick<LinKvOptions, 'requestTimeoutMs' | 'isUnderMaelstrom'>,
 ): Promise<PausableNode> {
   const virtual = new VirtualClock();
   let pausedMs = 0;
@@ -106,17 +106,4 @@ test('a request that Maelstrom queued while the node was down is not answered', 
     assert.equal(node.replyTo(2)?.type, isUnderMaelstrom ? undefined : 'read_ok');
     assert.equal(node.replyTo(3)?.type, 'read_ok');
   }
-});
-
-test('the option warmUp delays the reply to init until it resolves', async () => {
-  let finish = (): void => {};
-  const warmUp = () =>
-    new Promise<void>((resolve) => {
-      finish = resolve;
-    });
-  const node = await start('g-set', ['n0'], { warmUp });
-  assert.equal(node.replyTo(1), undefined);
-  finish();
-  await node.wait(100);
-  assert.equal(node.replyTo(1)?.type, 'init_ok');
 });

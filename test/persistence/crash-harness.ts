@@ -11,7 +11,6 @@ import {
   type SimulatedDiskFaults,
 } from '../../src/lab/model/disk/simulated-disk.ts';
 import {
-  allSurvives,
   nothingSurvives,
   randomSurvival,
   type Survival,
@@ -28,6 +27,7 @@ import {
   type Entry,
   type SnapshotMeta,
 } from '../../src/raft/index.ts';
+import { allSurvives } from '../lab/model/disk/all-survives.ts';
 import { type CrashPoint, type PendingWrite, recordDisk } from './recorded-disk.ts';
 
 export type OpenStore = (disk: Disk) => LogStore<string>;

@@ -192,7 +192,7 @@ test('a delayed vote from an earlier election does not count', () => {
       message<PreVoteResponse>(voter, 'n1', {
         kind: 'preVoteResponse',
         term: asTerm(1),
-        round: node.raft.view.preVoteRound,
+        round: node.raft.state.preVoteRound,
         granted: true,
       }),
     );
@@ -210,7 +210,7 @@ test('a delayed vote from an earlier election does not count', () => {
 test('a delayed pre-vote from an earlier attempt does not count', () => {
   const node = new TestNode('n1', five);
   node.timeOut();
-  const round = node.raft.view.preVoteRound;
+  const round = node.raft.state.preVoteRound;
   node.tick(testSettings.electionTimeoutTicks.max);
   assert.equal(node.role, 'preCandidate');
   for (const voter of ['n2', 'n3', 'n4', 'n5']) {
@@ -233,7 +233,7 @@ test("a candidate's own vote counts only once it is durable", () => {
     message<PreVoteResponse>('n2', 'n1', {
       kind: 'preVoteResponse',
       term: asTerm(0),
-      round: node.raft.view.preVoteRound,
+      round: node.raft.state.preVoteRound,
       granted: true,
     }),
   );

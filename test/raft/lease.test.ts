@@ -59,22 +59,22 @@ for (const min of [10, 14, 30]) {
     const timeouts = { ...settings, electionTimeoutTicks: { min, max: 4 * min } };
     const { cluster, leader } = clusterWithLeader({ settings: timeouts });
     cluster.isolate('n1');
-    while (readByLease(leader, 1000 + leader.raft.view.ticks)) leader.tick();
+    while (readByLease(leader, 1000 + leader.raft.state.ticks)) leader.tick();
     const voter = cluster.node('n2');
-    const heardTicks = voter.raft.view.leaderHeardTicks;
+    const heardTicks = voter.raft.state.leaderHeardTicks;
     const respondsToVoteRequest = (): boolean => {
       voter.outgoing.length = 0;
       voter.receive(voteRequest(voter.term));
       return voter.takeSent('voteResponse').length > 0;
     };
     while (!respondsToVoteRequest()) voter.tick();
-    const { roundStarts, progress } = leader.raft.view.role as Leader;
+    const { roundStarts, progress } = leader.raft.state.role as Leader;
     const maxAckedRound = Math.max(...progress.map(({ ackedRound }) => ackedRound));
     const start = roundStarts.findLast(({ round }) => round <= maxAckedRound)?.ticks ?? 0;
     // Assume worst-case tick rounding: the last lease read arrived at the very end of the leader's tick, and the
     // voter's election timeout was two ticks short.
-    const maxLeaseTicks = leader.raft.view.ticks - start;
-    const minVoteWithheldTicks = voter.raft.view.ticks - heardTicks - 2;
+    const maxLeaseTicks = leader.raft.state.ticks - start;
+    const minVoteWithheldTicks = voter.raft.state.ticks - heardTicks - 2;
     assert.ok(
       maxLeaseTicks <= (7 / 8) * minVoteWithheldTicks,
       `the lease lasts ${maxLeaseTicks} ticks, and the vote is withheld for ${minVoteWithheldTicks}`,

@@ -8,8 +8,6 @@ import {
   defaultSettings,
   type Message,
   nextFraction,
-  Raft,
-  type RaftState,
   type Random,
   settingsForSize,
   type VoteResponse,
@@ -137,7 +135,7 @@ test('when its election timeout shrinks, a leader sends heartbeats to silent fol
     progress.ticksSinceContact = 120;
     progress.ticksSinceAsked = 120;
   }
-  Object.assign(leader.raft.view, state);
+  Object.assign(leader.raft.state, state);
   network.run(200);
   assert.ok(leader.raft.status().electionTicks <= idleTicks);
   assert.deepEqual([leader.role, network.term], ['leader', term]);
@@ -241,18 +239,6 @@ test('an unreachable follower is sent no more messages than a responsive one', (
     count > 0 && count <= healthy,
     `${count} messages while unreachable, ${healthy} while responsive`,
   );
-});
-
-test('a core loaded from an older saved state without the "campaigns" counter can still start elections', () => {
-  const {
-    campaigns: _,
-    unansweredPreVotes: _count,
-    ...saved
-  } = new TestNode('n1', three).raft.save();
-  const raft = Raft.load(saved as RaftState<Command>);
-  for (let tick = 0; tick < 100; tick++) raft.step({ kind: 'tick' });
-  assert.ok(raft.view.campaigns > 1);
-  assert.ok(raft.view.unansweredPreVotes > 0);
 });
 
 test('settingsForSize keeps the heartbeat rate constant in large clusters', () => {

@@ -4,7 +4,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { asNodeId, type NodeId } from '../../src/raft/index.ts';
 import { parseMessage } from '../../src/raft/parsing/parse-message.ts';
-import { peerMessageFields } from '../../src/replica/message-fields.ts';
+import { peerMessageFields } from './message-fields.ts';
 import {
   add,
   followersOf,

@@ -85,7 +85,6 @@ export interface ReplicaClusterOptions {
   readonly maxUnappliedBytes?: number;
   readonly machine?: () => Sum;
   readonly isLargeResult?: (sum: number) => boolean;
-  readonly gather?: (command: number, propose: () => void) => void;
   readonly settings?: Settings;
   readonly priorityOf?: (id: string) => number;
   readonly limits?: Partial<SessionLimits>;
@@ -128,7 +127,6 @@ export async function start(
       ...(options.observer === undefined ? {} : { observer: options.observer(id) }),
       ...(options.isLargeResult && { isLargeResult: options.isLargeResult }),
       ...(options.maxUnappliedBytes && { maxUnappliedBytes: options.maxUnappliedBytes }),
-      ...(options.gather && { gather: options.gather }),
       settings: {
         ...(options.settings ?? defaultSettings),
         ...(options.priorityOf && { priority: options.priorityOf(id) }),

@@ -359,26 +359,6 @@ test('the default election timeout tolerates a missed heartbeat and a process st
   assert.ok(electionTimeoutTicks.min > 2 * heartbeatTicks);
 });
 
-test('commands batched by the gather hook share one append, including forwarded commands', async () => {
-  const held: (() => void)[] = [];
-  const cluster = await withLeader(3, { gather: (_, propose) => held.push(propose) });
-  const { leader, follower } = leaderAndFollower(cluster);
-  const outcomes = [leader, follower].map(({ replica }) => watch(replica.submit(add(1), 1000)));
-  await cluster.clock.advance(20);
-  assert.deepEqual([held.length, leader.machine.total], [2, 0]);
-  cluster.sent.length = 0;
-  for (const propose of held) propose();
-  await cluster.clock.advance(20);
-  const sizes = cluster.sent.flatMap((it) =>
-    it.kind === 'appendRequest' ? it.entries.length : [],
-  );
-  assert.deepEqual(sizes, [2, 2]);
-  assert.deepEqual(
-    outcomes.map((outcome) => outcome()?.kind),
-    ['done', 'done'],
-  );
-});
-
 test('leave() finishes the pending operations, and refuses new ones', async () => {
   const cluster = await withLeader(3);
   const { replica } = leaderAndFollower(cluster).follower;

@@ -12,7 +12,7 @@ import {
   describeResult,
   type History,
   type RegisterRules,
-  readHistory,
+  readHistoryWith,
   showValue,
   type Value,
 } from '../check/checker/index.ts';
@@ -37,7 +37,7 @@ export function checkRegisters(
 ): number {
   const initial = parseInitialValue(flags['initial-value']);
   const clients = new Clients();
-  const history = readHistory(text, clients);
+  const history = readHistoryWith(text, clients);
   const rules: RegisterRules = {
     ignoreNullReads: flags['ignore-nil-reads'],
     ...initial,

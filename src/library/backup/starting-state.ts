@@ -9,7 +9,8 @@
 import { awaitCallback } from '../../common/await-callback.ts';
 import { messageOf } from '../../common/message-of.ts';
 import { restoreAssembler } from '../../machine/snapshot-parts.ts';
-import type { LogStore, SnapshotMeta, StoredLog } from '../../persistence/index.ts';
+import type { LogStore, StoredLog } from '../../persistence/index.ts';
+import type { SnapshotMeta } from '../../raft/index.ts';
 import {
   asLogIndex,
   asNodeId,

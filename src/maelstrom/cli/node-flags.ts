@@ -71,7 +71,6 @@ start by hand keeps them in memory.
       --snapshot-entries N  take a snapshot every N applied entries and keep the last N/10 entries
                             before it; followers that need older entries get the snapshot. Default
                             100000, which short runs do not reach; for tests with many snapshots, use 50
-      --warm-up MS          has no effect; accepted for compatibility, like RAFTWRIGHT_WARM_UP
       --version
 `;
 
@@ -138,7 +137,6 @@ export function parseNodeFlags(
       'snapshot-entries': { type: 'string' },
       trace: { type: 'string' },
       'trace-level': { type: 'string' },
-      'warm-up': { type: 'string' },
     },
   });
   if (values.help || values.version) {

@@ -90,7 +90,7 @@ export function useCustomStore<Command>(
  * Whether the node is known to have restarted. `node.isRestarted` is reliable only under a test harness. An unrecognized
  * launcher counts as one if it assigns message IDs, as Maelstrom does.
  */
-export function isKnownRestart(node: MaelstromNode, launcher: Launcher | null): boolean {
+function isKnownRestart(node: MaelstromNode, launcher: Launcher | null): boolean {
   return node.isRestarted && (isTestHarness(launcher) || node.initId > 0);
 }
 

@@ -10,11 +10,11 @@
  * about 7 batches are in flight, 28 ms apart. If the network is congested, more are unanswered, and the sender slows down.
  */
 
+import type { NodeId } from '../../raft/index.ts';
 import { smallClusterSize } from '../../raft/settings.ts';
 import type {
   Cancel,
   Clock,
-  NodeId,
   PeerMessage,
   PeerMessageKind,
   Transport,

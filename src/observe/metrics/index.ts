@@ -36,13 +36,11 @@ export type {
   Sample,
   ScalarFamily,
 } from './family.ts';
-export { contentTypeOf } from './family.ts';
 export type { Gauge } from './gauge.ts';
 export type { HealthCheck, HealthChecks, HealthResult, ProbeName } from './health.ts';
 export { exponentialBuckets, type Histogram } from './histogram.ts';
 export type { Labelled } from './labelled.ts';
 export { registerNodejsFamilies } from './nodejs-families.ts';
-export { openMetricsFormat } from './openmetrics-format.ts';
 export { registerProcessFamilies } from './process-families.ts';
 export { type ReadSamples, type ReadValue, Registry, type RegistryOptions } from './registry.ts';
 export {

@@ -11,7 +11,6 @@ export {
   type LocatedEvent,
   type LocatedTrace,
   readLocatedTrace,
-  readTrace,
   type Trace,
   withoutLocations,
 } from './read-trace.ts';

@@ -26,12 +26,11 @@ export interface LocatedTrace {
   readonly events: Iterable<LocatedEvent>;
 }
 
-/** @throws TraceError with file and line when this is not a trace of a known version */
-export function readTrace(path: string): Trace {
-  return withoutLocations(readLocatedTrace(path));
-}
-
-/** Like `readTrace`, but each event includes its file and line. */
+/**
+ * Reads a trace. Each event includes its file and line.
+ *
+ * @throws TraceError with file and line when this is not a trace of a known version
+ */
 export function readLocatedTrace(path: string): LocatedTrace {
   const header = readHeader(path);
   return { header, events: { [Symbol.iterator]: () => readEvents(path) } };

@@ -48,7 +48,7 @@ export class CoreReplay {
 
   /** The core's state, which changes during the replay. */
   get view(): RaftView {
-    return this.#core.view;
+    return this.#core.state;
   }
 
   /** Explains what this node is waiting for, or why the entry at `index` is not committed. See `Raft.explain`. */
@@ -106,7 +106,7 @@ export class CoreReplay {
   }
 
   #compareStates(recorded: StateSummary): void {
-    const actual = summaryOf(this.#core.view);
+    const actual = summaryOf(this.#core.state);
     for (const [name, value] of Object.entries(actual)) {
       const expected = recorded[name as keyof StateSummary];
       if (expected === value) continue;

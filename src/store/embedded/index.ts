@@ -14,7 +14,6 @@
  * @module
  */
 
-export type { Codec, Credentials } from '../client/index.ts';
 export { type Cluster, startCluster } from './cluster.ts';
 export type { ClusterMember } from './cluster-members.ts';
 export type { LogLevel } from './messages.ts';

@@ -13,14 +13,7 @@
  * ```
  */
 
-export type { HealableFiles } from '../../machine/machine.ts';
-export type { Disk, DiskFile, ReadableFile } from '../../persistence/disk/disk.ts';
-export {
-  type DiskObserver,
-  type NodeDiskOptions,
-  nodeDisk,
-} from '../../persistence/disk/node-disk.ts';
-export type { FileCorruption, ScrubStep } from '../../persistence/integrity/file-corruption.ts';
+export { nodeDisk } from '../../persistence/disk/node-disk.ts';
 export type { KeyRange } from './cursor.ts';
 export { Engine } from './engine.ts';
 export { EngineFault, type EngineProblem } from './fault.ts';
@@ -39,4 +32,3 @@ export { MachineEngine } from './machine-engine.ts';
 export type { Position } from './manifest.ts';
 export type { EngineOptions } from './options.ts';
 export type { EngineSpace, SpaceClaim } from './space.ts';
-export { type CheckedTable, checkSnapshot } from './verify.ts';

@@ -7,7 +7,7 @@ import { fileURLToPath } from 'node:url';
 export const root = resolve(dirname(fileURLToPath(import.meta.url)), '../../..');
 
 /** Lower layers come first, because a type that several entry points export is documented on the first one's page. */
-const order = ['raft', 'machine', 'storage', 'replica', 'maelstrom', 'metrics', 'checker'];
+const order = ['raft', 'machine', 'storage', 'maelstrom', 'metrics', 'checker'];
 
 const { exports } = JSON.parse(readFileSync(resolve(root, 'package.json'), 'utf8'));
 

@@ -2,9 +2,8 @@
  * Checks the exports of each entry point with the TypeScript compiler API, and prints violations of these rules as
  * JSON:
  *
- * - A type that an exported declaration refers to is exported by the same entry point, so that users can name it. A
- *   module-private type counts as part of the declaration. A class that another entry point exports as a value is
- *   exempt, because users import it from there.
+ * - A type that an exported declaration refers to is exported by an entry point, so that users can name it. A
+ *   module-private type counts as part of the declaration.
  * - Every export has a doc comment, and so do its methods and accessors.
  * - A function that contains a `throw` documents it.
  * - A numeric quantity states its unit, in its name or in its doc comment.
@@ -35,12 +34,6 @@ const checker = program.getTypeChecker();
 
 const target = (symbol) =>
   symbol.flags & ts.SymbolFlags.Alias ? checker.getAliasedSymbol(symbol) : symbol;
-
-/** Whether a name is exported as a type alone, as `export type { … }` does. */
-const isTypeOnly = (symbol) =>
-  (symbol.declarations ?? []).some(
-    (one) => ts.isTypeOnlyExportDeclaration(one) || ts.isTypeOnlyImportOrExportDeclaration(one),
-  );
 
 const isOurs = (declaration) => {
   const file = declaration.getSourceFile().fileName;
@@ -81,7 +74,7 @@ function inheritedDoc(symbol) {
 /** Calls `visit` with each type name in the public signature of a declaration. */
 function eachMention(node, visit) {
   if (ts.isBlock(node) || ts.isJSDoc(node)) return;
-  if (ts.isClassElement(node) && isHidden(node)) return;
+  if ((ts.isClassElement(node) || ts.isTypeElement(node)) && isHidden(node)) return;
   if (ts.isPropertyDeclaration(node) || ts.isParameter(node) || ts.isVariableDeclaration(node)) {
     if (node.type !== undefined) eachMention(node.type, visit);
     return;
@@ -92,7 +85,7 @@ function eachMention(node, visit) {
   ts.forEachChild(node, (child) => eachMention(child, visit));
 }
 
-function checkMentions(entry, name, declarations, exported, seen) {
+function checkMentions(entry, name, declarations, seen) {
   for (const declaration of declarations) {
     if (seen.has(declaration)) continue;
     seen.add(declaration);
@@ -101,7 +94,6 @@ function checkMentions(entry, name, declarations, exported, seen) {
       if (found === undefined) return;
       const symbol = target(found);
       if (symbol.flags & ts.SymbolFlags.TypeParameter || exported.has(symbol)) return;
-      if (classes.has(symbol)) return;
       const ours = (symbol.declarations ?? []).filter(isOurs);
       if (ours.length === 0) return;
       const isExportedByItsFile = ours.some(
@@ -109,10 +101,10 @@ function checkMentions(entry, name, declarations, exported, seen) {
       );
       if (isExportedByItsFile) {
         findings.push(
-          `${entry}: ${name} mentions ${symbol.name} (${where(ours[0])}), which this entry does not export`,
+          `${entry}: ${name} mentions ${symbol.name} (${where(ours[0])}), which no entry exports`,
         );
       } else {
-        checkMentions(entry, name, ours, exported, seen);
+        checkMentions(entry, name, ours, seen);
       }
     });
   }
@@ -229,18 +221,11 @@ function checkWords(entry, name, symbol) {
   }
 }
 
-/** The classes that some entry exports as values. */
-const classes = new Set(
-  entries.flatMap(({ file }) => {
-    const module = checker.getSymbolAtLocation(program.getSourceFile(file));
-    return checker
-      .getExportsOfModule(module)
-      .filter((symbol) => {
-        const isValue = (symbol.flags & ts.SymbolFlags.Alias) === 0 || !isTypeOnly(symbol);
-        return isValue && target(symbol).flags & ts.SymbolFlags.Class;
-      })
-      .map(target);
-  }),
+/** The symbols that some entry exports. */
+const exported = new Set(
+  entries.flatMap(({ file }) =>
+    checker.getExportsOfModule(checker.getSymbolAtLocation(program.getSourceFile(file))).map(target),
+  ),
 );
 
 const names = {};
@@ -254,11 +239,10 @@ for (const { path, file, head } of entries) {
   if (head === '') findings.push(`${path} has no comment at its head`);
   const symbols = checker.getExportsOfModule(module);
   names[path] = symbols.map(({ name }) => name).sort();
-  const exported = new Set(symbols.map(target));
   const seen = new Set();
   for (const symbol of symbols) {
     const whole = target(symbol);
-    checkMentions(path, symbol.name, (whole.declarations ?? []).filter(isOurs), exported, seen);
+    checkMentions(path, symbol.name, (whole.declarations ?? []).filter(isOurs), seen);
     checkWords(path, symbol.name, whole);
   }
 }

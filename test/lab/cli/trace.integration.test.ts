@@ -7,8 +7,8 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, test } from 'node:test';
 import { traceCommand } from '../../../src/lab/cli/trace-command.ts';
-import { readTrace } from '../../../src/observe/trace/index.ts';
 import { runLikeProcess } from '../../cli/run-in-process.ts';
+import { readTrace } from '../../observe/trace/read-trace.ts';
 import { repositoryFile } from '../../support/process.ts';
 
 const directory = mkdtempSync(join(tmpdir(), 'raftwright-trace-command-'));

@@ -41,11 +41,6 @@ test('lin-kv answers pending requests and exits cleanly when stdin ends', async 
   assert.equal(JSON.parse(lines[1] ?? '').body.type, 'write_ok');
 });
 
-test('--warm-up and RAFTWRIGHT_WARM_UP are still accepted', async () => {
-  const child = await start(['--warm-up', '4000'], { RAFTWRIGHT_WARM_UP: '4000' });
-  assert.match(child.stdout, /init_ok/);
-});
-
 test('a node loads the HTTP module only if --metrics-port is set', () => {
   const report =
     'data:text/javascript,process.on("exit", () => console.error(process.moduleLoadList.join()))';

@@ -12,13 +12,13 @@ import { RunDirectory } from '../../../src/lab/run/harness/run-directory.ts';
 import {
   eventKinds,
   innerSchema,
-  readTrace,
   schema,
   type TraceEvent,
   traceVersion,
 } from '../../../src/observe/trace/index.ts';
 import { repositoryFile } from '../../support/process.ts';
 import { deepTest } from '../../support/tiers.ts';
+import { readTrace } from './read-trace.ts';
 import { directory, fileOf, simulatedTrace } from './simulated.ts';
 
 const page = readFileSync(repositoryFile('docs/testing/reports.md'), 'utf8');

@@ -11,12 +11,12 @@ import {
   encodeHeader,
   eventKinds,
   readLocatedTrace,
-  readTrace,
   TraceError,
   type TraceEvent,
   type TraceHeader,
 } from '../../../src/observe/trace/index.ts';
 import { asLogIndex, asNodeId, asTerm } from '../../../src/raft/index.ts';
+import { readTrace } from './read-trace.ts';
 import { directory, fileOf } from './simulated.ts';
 
 const header: TraceHeader = {

@@ -10,7 +10,6 @@ import { traceFile } from '../../../src/maelstrom/cli/node-trace.ts';
 import {
   mergeTraces,
   readLocatedTrace,
-  readTrace,
   type Trace,
   type TraceEvent,
   tracesAt,
@@ -27,6 +26,7 @@ import {
 } from '../../lab/run/harness/run-harness.ts';
 import { Child, longTimeoutFlags, type ProcessResult, run } from '../../support/process.ts';
 import { deepTest } from '../../support/tiers.ts';
+import { readTrace } from './read-trace.ts';
 
 function count({ events }: Trace, matches: (event: TraceEvent) => boolean): number {
   let found = 0;

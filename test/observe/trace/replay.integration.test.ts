@@ -17,11 +17,11 @@ import {
   type NodeEvent,
   ReplayMismatchError,
   readLocatedTrace,
-  readTrace,
   summaryOf,
   type TraceEvent,
 } from '../../../src/observe/trace/index.ts';
 import { deepTest } from '../../support/tiers.ts';
+import { readTrace } from './read-trace.ts';
 import { fileOf, simulatedTrace } from './simulated.ts';
 
 const checkLines = (lines: readonly string[]): TraceCheckResult =>

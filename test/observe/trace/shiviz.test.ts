@@ -2,12 +2,8 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import {
-  readTrace,
-  shivizLines,
-  shivizPattern,
-  type TraceEvent,
-} from '../../../src/observe/trace/index.ts';
+import { shivizLines, shivizPattern, type TraceEvent } from '../../../src/observe/trace/index.ts';
+import { readTrace } from './read-trace.ts';
 import { fileOf, simulatedTrace } from './simulated.ts';
 
 interface Logged {

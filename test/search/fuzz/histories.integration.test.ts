@@ -7,10 +7,10 @@ import {
   type History,
   MalformedHistory,
   readJepsenHistory,
-  readJsonlHistory,
   type Value,
 } from '../../../src/lab/check/checker/index.ts';
 import { nextInteger, type Random } from '../../../src/raft/index.ts';
+import { readJsonlHistory } from '../../lab/check/checker/json-lines.ts';
 import { deepText, invalidNumerals, pick, withProbability } from './generators.ts';
 import { fuzz } from './harness.ts';
 import { asEdn, asJsonl, type Event, randomEvents } from './history-grammar.ts';

@@ -1,9 +1,9 @@
 /** Generates valid messages between replicas. */
 
-import { keyValueResultFormat } from '../../../src/machine/key-value-wire.ts';
 import { encodeSessions } from '../../../src/machine/session-snapshot.ts';
 import { nextInteger, type Random } from '../../../src/raft/index.ts';
 import { type PeerMessageKind, peerMessageKinds } from '../../../src/replica/index.ts';
+import { keyValueResultFormat } from '../../maelstrom/lin-kv-formats.ts';
 import { jsonValue, pick, specialNames, withProbability } from './generators.ts';
 
 export interface GeneratedMessage {

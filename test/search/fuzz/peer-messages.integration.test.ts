@@ -2,15 +2,15 @@
 
 import assert from 'node:assert/strict';
 import { parseJson, stringifyJson } from '../../../src/machine/json.ts';
-import { linKvWireFormat } from '../../../src/maelstrom/lin-kv.ts';
 import { asNodeId, parseMessage } from '../../../src/raft/index.ts';
 import { FieldFault, type Fields } from '../../../src/raft/parsing/fields.ts';
 import {
   type PeerMessage,
   type PeerMessageKind,
   parsePeerMessage,
-  peerMessageFields,
 } from '../../../src/replica/index.ts';
+import { linKvWireFormat } from '../../maelstrom/lin-kv-formats.ts';
+import { peerMessageFields } from '../../replica/message-fields.ts';
 import { withProbability } from './generators.ts';
 import { fuzz } from './harness.ts';
 import { mutateAnywhere } from './mutators.ts';

@@ -8,16 +8,16 @@ import { test } from 'node:test';
 import { setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
 import { parseJson, stringifyJson } from '../../../src/machine/json.ts';
-import { linKvWireFormat } from '../../../src/maelstrom/lin-kv.ts';
 import type { Body } from '../../../src/maelstrom/message.ts';
 import { parsePackets } from '../../../src/maelstrom/transport/peer-packets.ts';
 import { createRandom, type Fields, nextInteger, type Random } from '../../../src/raft/index.ts';
 import {
   type PeerMessageKind,
   parsePeerMessage,
-  peerMessageFields,
   peerMessageKinds,
 } from '../../../src/replica/index.ts';
+import { linKvWireFormat } from '../../maelstrom/lin-kv-formats.ts';
+import { peerMessageFields } from '../../replica/message-fields.ts';
 import { FuzzedNode, maxLineBytes } from './fuzzed-node.ts';
 import { deepText, jsonText, pick, withProbability } from './generators.ts';
 import { fuzz } from './harness.ts';

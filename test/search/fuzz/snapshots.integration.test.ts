@@ -9,7 +9,6 @@ import {
   type KeyValueSnapshot,
 } from '../../../src/machine/key-value.ts';
 import {
-  keyValueResultFormat,
   keyValueSnapshotFormat,
   parseKeyValueCommand,
 } from '../../../src/machine/key-value-wire.ts';
@@ -20,6 +19,7 @@ import {
   type SessionState,
 } from '../../../src/machine/session-snapshot.ts';
 import { nextInteger, type Random } from '../../../src/raft/index.ts';
+import { keyValueResultFormat } from '../../maelstrom/lin-kv-formats.ts';
 import { jsonText, randomArray, withProbability } from './generators.ts';
 import { fuzz } from './harness.ts';
 import { mutateBytes, mutateText } from './mutators.ts';

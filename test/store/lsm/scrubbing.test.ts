@@ -2,7 +2,8 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { setImmediate } from 'node:timers/promises';
 import { readErrorOf } from '../../../src/persistence/disk/read-error.ts';
-import { Engine, type FileCorruption } from '../../../src/store/lsm/index.ts';
+import type { FileCorruption } from '../../../src/persistence/integrity/file-corruption.ts';
+import { Engine } from '../../../src/store/lsm/index.ts';
 import { MemoryDisk } from '../../persistence/memory-disk.ts';
 import { corruptionsOf, runScrub, systemError } from '../../persistence/scrub-helpers.ts';
 

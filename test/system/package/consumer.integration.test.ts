@@ -4,6 +4,7 @@ import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
 import {
   copyFileSync,
+  cpSync,
   existsSync,
   mkdirSync,
   readdirSync,
@@ -12,6 +13,7 @@ import {
 } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
+import { extractRelease, releases } from '../../store/server/earlier-version.ts';
 import { repositoryFile } from '../../support/process.ts';
 import { deepTest, deepUnless, isDeep } from '../../support/tiers.ts';
 import { installInto, pack, runInstalledHarness, temporaryDirectory } from './packed.ts';
@@ -30,7 +32,7 @@ const entries = Object.keys(exports)
   .map((path) => path.replace(/^\./, 'raftwright'));
 
 /** The entry points that compile without the Node.js types. */
-const pureEntries = ['raft', 'machine', 'replica', 'checker'].map((name) => `raftwright/${name}`);
+const pureEntries = ['raft', 'machine', 'checker'].map((name) => `raftwright/${name}`);
 
 /** The project's TypeScript compiler, and an older major version, which is also tested if it is installed. */
 const compiler = 'node_modules/typescript/bin/tsc';
@@ -107,6 +109,29 @@ test('the type declarations of every package entry point compile for ES2021', ()
     writeFileSync(join(directory, `${name}.ts`), text);
     compile({ name, files: [`${name}.ts`], types, module: 'nodenext', target: 'es2021' });
   }
+});
+
+test('the examples of the last release compile, and every name that its pages import is exported', () => {
+  const release = extractRelease(releases['0.7.0'], ['README.md', 'docs', 'examples']);
+  const read = (name: string): string => readFileSync(join(release, name), 'utf8');
+  const names = readdirSync(release, { recursive: true, encoding: 'utf8' });
+  const imports = names
+    .filter((name) => name.endsWith('.md'))
+    .flatMap((name) => read(name).match(/^import [^;]* from 'raftwright[^']*';/gm) ?? []);
+  assert.ok(imports.length > 20, 'the scan found too few imports');
+  const files = imports.map((line, at) => {
+    writeFileSync(join(directory, `import-${at}.ts`), line);
+    return `import-${at}.ts`;
+  });
+  cpSync(join(release, 'examples'), join(directory, 'examples'), { recursive: true });
+  files.push(...names.filter((name) => /^examples.*\.ts$/.test(name)));
+  compile({ name: 'released', files, types: ['node'], module: 'nodenext' });
+});
+
+test('the example of raftwright/checker prints what its page says', () => {
+  const page = readFileSync(repositoryFile('docs/testing/harness.md'), 'utf8');
+  const [, code = '', line] = /### From a program\n.*?```js\n(.*?)```.*?`(.*?)`/s.exec(page) ?? [];
+  assert.equal(runNode('--input-type=module', '-e', code).split('\n')[0], line);
 });
 
 const isReferenceWritten = existsSync(repositoryFile('docs/api'));

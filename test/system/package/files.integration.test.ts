@@ -54,6 +54,14 @@ const types = reachableFiles(
   true,
 );
 
+test("the type declarations do not expose the replica, the core's state or the gRPC client", () => {
+  const internals = /\/(replica\/replica|raft\/state|store\/rpc\/.*)\.d\.ts$/;
+  assert.deepEqual(
+    [...types].filter((path) => internals.test(path)),
+    [],
+  );
+});
+
 test('every packed script and declaration is reachable from an entry point or a command', () => {
   const built = [...packed].filter((path) => path.startsWith('dist/'));
   assert.deepEqual(
@@ -63,9 +71,7 @@ test('every packed script and declaration is reachable from an entry point or a 
 });
 
 test('the pure entry points import no Node.js modules', () => {
-  const pure = ['raft', 'machine', 'replica', 'checker'].map(
-    (name) => `dist/programs/entry-${name}.js`,
-  );
+  const pure = ['raft', 'machine', 'checker'].map((name) => `dist/programs/entry-${name}.js`);
   for (const path of reachableFiles(pure, false)) assert.doesNotMatch(read(path), /"node:/, path);
 });
 

@@ -1,17 +1,5 @@
-/** Reads this project's own history format: one JSON event per line. */
-
-import { type Observation, observationOf } from '../../model/workload/observation.ts';
-import { Clients } from './clients.ts';
-import { normalizeName } from './event-fields.ts';
-import { type History, MalformedHistory, type Value } from './history.ts';
-import type { JsonEvent } from './json-events.ts';
-import { canonicalLosslessJson, type LosslessJson, parseLosslessJson } from './lossless-json.ts';
-import { type EventValue, type HistoryEvent, Pairing, requireOperations } from './pairing.ts';
-
-type Members = ReadonlyMap<string, LosslessJson>;
-
 /**
- * Reads a history of JSON events, one per line, in real-time order:
+ * Reads this project's own history format: one JSON event per line, in real-time order:
  *
  *     {"process":0,"type":"invoke","f":"write","key":3,"value":1,"time":1500000}
  *     {"process":0,"type":"ok","f":"write","key":3,"value":1,"time":2750000}
@@ -21,21 +9,17 @@ type Members = ReadonlyMap<string, LosslessJson>;
  * are any JSON and are compared as JSON values, numbers exactly; `time` in nanoseconds and `error`
  * are optional, and so is `key` on a completion. A byte order mark, carriage returns and blank
  * lines are tolerated; other members are ignored.
- *
- * @throws MalformedHistory on anything else, naming the line.
  */
-export function readJsonlHistory(lines: Iterable<string>): History {
-  return requireOperations(historyOfJson(eventsOfLines(lines), new Clients()));
-}
 
-function* eventsOfLines(lines: Iterable<string>): Generator<JsonEvent, void, undefined> {
-  let line = 0;
-  for (const raw of lines) {
-    line += 1;
-    const text = line === 1 && raw.startsWith('\uFEFF') ? raw.slice(1) : raw;
-    if (text.trim() !== '') yield { text, line };
-  }
-}
+import { type Observation, observationOf } from '../../model/workload/observation.ts';
+import type { Clients } from './clients.ts';
+import { normalizeName } from './event-fields.ts';
+import { type History, MalformedHistory, type Value } from './history.ts';
+import type { JsonEvent } from './json-events.ts';
+import { canonicalLosslessJson, type LosslessJson, parseLosslessJson } from './lossless-json.ts';
+import { type EventValue, type HistoryEvent, Pairing } from './pairing.ts';
+
+type Members = ReadonlyMap<string, LosslessJson>;
 
 /**
  * Builds a register history from JSON events.

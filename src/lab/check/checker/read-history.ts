@@ -10,16 +10,20 @@ import { historyOfOps } from './jepsen.ts';
 import type { JsonEvent } from './json-events.ts';
 import { historyOfJson, membersOf } from './jsonl.ts';
 import type { LosslessJson } from './lossless-json.ts';
+import { requireOperations } from './pairing.ts';
 
 /**
- * Parses a history, and detects its format: that of `readJsonlHistory` or `readJepsenHistory`, Jepsen's `history.txt`,
- * or a JSON array. If no JSON event has a `key`, Jepsen's rules apply: values are `[key, value]` pairs, or there is a
- * single register. Input without operations gives a history without keys.
+ * Parses a history, and detects its format: EDN maps or JSON objects, in sequence or in an array, or Jepsen's
+ * `history.txt`. If no JSON event has a `key`, Jepsen's rules apply: values are `[key, value]` pairs, or there is a
+ * single register.
  *
- * @param clients collects the client names and the counts of skipped events
- * @throws MalformedHistory on anything else, naming the line.
+ * @throws MalformedHistory on anything else, naming the line, and if the history has no operations
  */
-export function readHistory(text: string, clients: Clients = new Clients()): History {
+export const readHistory = (text: string): History =>
+  requireOperations(readHistoryWith(text, new Clients()));
+
+/** Like `readHistory`, but allows an empty history, and collects the clients' names and skipped events in `clients`. */
+export function readHistoryWith(text: string, clients: Clients): History {
   const source = eventsIn(text);
   if (source.notation === 'edn') return historyOfOps(source.events, clients);
   return haveKeys(source.events)

@@ -16,10 +16,6 @@ export interface Survival {
 
 export const nothingSurvives: Survival = { names: () => 0, bytes: () => 0, sector: () => 0 };
 
-const same = (count: number): number => count;
-
-export const allSurvives: Survival = { names: same, bytes: same, sector: same };
-
 /** The probabilities that decide how much unsynced data survives a crash. */
 export interface SurvivalChances {
   /** The probability that all unsynced data is lost. */

@@ -81,7 +81,7 @@ function restart(
     ...disk,
   });
   const core = {
-    ...(abstractCore(raft.view) as AbstractCore),
+    ...(abstractCore(raft.state) as AbstractCore),
     // The first read sequence number must differ between incarnations. A real node picks it at random; see raft.ts.
     readSequence: 1000 * incarnation,
   };
@@ -133,7 +133,7 @@ class NodeRun {
     if (kind === 'abandon') expireTransfer(core, world.settings);
     this.#raft = Raft.load<number>({ ...core, settings: world.settings } as RaftState<number>);
     // `Disk` does not record a snapshot that is still being saved, so recreate the pending save from the core's state.
-    const { taking } = this.#raft.view.snapshots;
+    const { taking } = this.#raft.state.snapshots;
     if (taking !== null) this.#disk.saving.push({ meta: taking, data: noBytes });
     this.#driver = new Driver({
       disk: this.#disk,
@@ -161,7 +161,7 @@ class NodeRun {
   #grantPreVotes(): void {
     const { nodes, voters } = this.#world;
     for (const id of new Set([...nodes.map((node) => node.id), ...voters])) {
-      const { view } = this.#raft;
+      const view = this.#raft.state;
       if (view.role.kind !== 'preCandidate' || id === view.id) continue;
       const { currentTerm: term, preVoteRound: round } = view;
       this.#raft.step({
@@ -173,7 +173,7 @@ class NodeRun {
 
   #settle(): void {
     for (let round = 0; this.#driver.drainOnce(); round++) {
-      if (round === 10_000) throw new Error(`${this.#raft.view.id} keeps producing effects`);
+      if (round === 10_000) throw new Error(`${this.#raft.state.id} keeps producing effects`);
       while (this.#hasInstantDisk && this.#disk.pending.length > 0) this.#driver.sync();
     }
   }
@@ -210,7 +210,7 @@ class NodeRun {
     if (isPreVote && this.#world.preVotes === 'granted') return;
     this.#sentVote = checkSentMessage(
       message,
-      this.#raft.view,
+      this.#raft.state,
       this.#disk.contents,
       this.#sentVote,
     );
@@ -220,7 +220,7 @@ class NodeRun {
   }
 
   outcome(): Outcome {
-    const { view } = this.#raft;
+    const view = this.#raft.state;
     const disk = this.#disk.contents;
     checkDisk(view, disk);
     const { hardState } = disk;

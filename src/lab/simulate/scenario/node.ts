@@ -86,7 +86,7 @@ export class ScenarioNode {
       entries: [...entries],
     };
     const raft = Raft.create<Command>(options);
-    this.#world.checker.loaded(this.id, raft.view, options);
+    this.#world.checker.loaded(this.id, raft.state, options);
     return raft;
   }
 
@@ -106,7 +106,7 @@ export class ScenarioNode {
       step: (input) => this.#stepCore(input),
       drain: () => {
         const effects = checker.watch(this.id, () => this.raft.drain());
-        checker.drained(this.id, effects, this.raft.view);
+        checker.drained(this.id, effects, this.raft.state);
         return effects;
       },
       isInstant: (work) => this.#disk.isInstant(work),
@@ -207,7 +207,7 @@ export class ScenarioNode {
   #stepCore(input: Input<Command>): void {
     const { checker } = this.#world;
     checker.watch(this.id, () => this.raft.step(input));
-    checker.stepped(this.id, input, this.raft.view);
+    checker.stepped(this.id, input, this.raft.state);
   }
 
   batch(): void {

@@ -324,7 +324,7 @@ class RunConverter {
   #compare({ name, state }: NodeState): void {
     const node = this.#writer.node(name);
     if (state === null || !node.isUp || this.#writer.violation !== null) return;
-    const { view } = node.raft;
+    const view = node.raft.state;
     const actual = [view.role.kind, view.currentTerm, view.votedFor, view.commitIndex].join(' ');
     const expected = [state.role, state.term, state.votedFor, state.commitIndex].join(' ');
     const last = view.log.baseIndex + view.log.entries.length;

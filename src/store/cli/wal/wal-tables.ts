@@ -7,7 +7,8 @@ import type { Corruption } from '../../../persistence/log/log-reading.ts';
 import type { Examination } from '../../../persistence/repair/examine.ts';
 import { SnapshotReader } from '../../../persistence/snapshots/snapshot-file.ts';
 import { partsOf } from '../../../replica/files-format.ts';
-import { type CheckedTable, checkSnapshot, nodeDisk } from '../../lsm/index.ts';
+import { nodeDisk } from '../../lsm/index.ts';
+import { type CheckedTable, checkSnapshot } from '../../lsm/verify.ts';
 import { membersFile } from '../../server/directory/files.ts';
 import { stateDirectory } from '../../server/directory/state-directory.ts';
 

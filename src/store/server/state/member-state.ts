@@ -5,16 +5,10 @@
  */
 
 import type { MachineFiles, ReceivingFiles, StateFiles } from '../../../machine/machine.ts';
+import type { Disk } from '../../../persistence/disk/disk.ts';
+import type { FileCorruption, ScrubStep } from '../../../persistence/integrity/file-corruption.ts';
 import { type EventLoop, realLoop } from '../../../replica/event-loop.ts';
-import {
-  type Disk,
-  type Engine,
-  EngineFault,
-  type FileCorruption,
-  MachineEngine,
-  type Receiving,
-  type ScrubStep,
-} from '../../lsm/index.ts';
+import { type Engine, EngineFault, MachineEngine, type Receiving } from '../../lsm/index.ts';
 import { keyCopies } from '../../mvcc/copy-bytes.ts';
 import { Keyspace } from '../../mvcc/keyspace.ts';
 import { everything } from '../../mvcc/ordered-map.ts';

@@ -10,11 +10,11 @@ import {
   type KeyHistory,
   minimize,
   type Operation,
-  readJsonlHistory,
   showContents,
 } from '../../../../src/lab/check/checker/index.ts';
 import { possibleStates } from '../../../../src/lab/check/checker/possible.ts';
 import { registerOf } from '../../../../src/lab/check/checker/register.ts';
+import { readJsonlHistory } from './json-lines.ts';
 import {
   apply,
   endOf,

@@ -4,9 +4,9 @@ import {
   checkHistory,
   MalformedHistory,
   type Operation,
-  readJsonlHistory,
 } from '../../../../src/lab/check/checker/index.ts';
 import { relativeCpuCost } from '../../../support/cpu-cost.ts';
+import { readJsonlHistory } from './json-lines.ts';
 
 const invoke = '{"process":0,"type":"invoke","f":"write","key":"k","value":1}';
 const ok = '{"process":0,"type":"ok","f":"write","key":"k","value":1}';
@@ -29,7 +29,7 @@ function writeThenRead(written: string, returned: string): string {
   return checkHistory(history).verdict;
 }
 
-test('readJsonlHistory pairs an invocation and its completion into one operation', () => {
+test('readHistory pairs an invocation and its completion into one operation', () => {
   const [write, cas, get] = read(
     '{"process":3,"type":"invoke","f":"write","key":"k","value":{"a":1},"time":1500}',
     '{"process":4,"type":"invoke","f":"cas","key":"k","value":[1,"2"],"time":1600}',
@@ -52,7 +52,7 @@ test('readJsonlHistory pairs an invocation and its completion into one operation
   assert.deepEqual([get?.outcome, get?.completed], ['open', undefined]);
 });
 
-test('readJsonlHistory orders keys by first use, and compares them as JSON values', () => {
+test('readHistory orders keys by first use, and compares them as JSON values', () => {
   const history = readJsonlHistory([
     '{"process":0,"type":"invoke","f":"write","key":{"b":1,"a":[]},"value":1}',
     '{"process":1,"type":"invoke","f":"write","key":null,"value":1}',
@@ -69,7 +69,7 @@ test('readJsonlHistory orders keys by first use, and compares them as JSON value
   );
 });
 
-test('readJsonlHistory ignores nemesis events, a byte order mark, carriage returns and blank lines', () => {
+test('readHistory ignores nemesis events, a byte order mark, carriage returns and blank lines', () => {
   const operations = read(
     `\uFEFF${invoke}\r`,
     '\r',
@@ -84,7 +84,7 @@ test('readJsonlHistory ignores nemesis events, a byte order mark, carriage retur
   );
 });
 
-test('readJsonlHistory lets a process continue after an info event, and keeps that operation indeterminate', () => {
+test('readHistory lets a process continue after an info event, and keeps that operation indeterminate', () => {
   const operations = read(
     invoke,
     '{"process":0,"type":"info","f":"write","error":0}',
@@ -96,7 +96,7 @@ test('readJsonlHistory lets a process continue after an info event, and keeps th
   );
 });
 
-test('readJsonlHistory ignores the value of a completion that is not ok', () => {
+test('readHistory ignores the value of a completion that is not ok', () => {
   for (const type of ['fail', 'info']) {
     for (const completionValue of ['null', '"timed-out"', '7']) {
       const completion = `{"process":0,"type":"${type}","f":"write","key":"k","value":${completionValue}}`;
@@ -107,7 +107,7 @@ test('readJsonlHistory ignores the value of a completion that is not ok', () => 
   }
 });
 
-test('readJsonlHistory accepts every supported error format', () => {
+test('readHistory accepts every supported error format', () => {
   const forms: readonly (readonly [string, Operation['observation']])[] = [
     ['22', 'precondition-failed'],
     ['[22,"text"]', 'precondition-failed'],
@@ -131,7 +131,7 @@ test('readJsonlHistory accepts every supported error format', () => {
   }
 });
 
-test('readJsonlHistory compares values exactly', () => {
+test('readHistory compares values exactly', () => {
   const same = [
     ['1', '1.0'],
     ['100', '1e2'],
@@ -161,7 +161,7 @@ test('readJsonlHistory compares values exactly', () => {
   for (const [a, b] of different) assert.equal(writeThenRead(a, b), 'invalid', `${a} ${b}`);
 });
 
-test('readJsonlHistory rejects malformed input, and reports the line', () => {
+test('readHistory rejects malformed input, and reports the line', () => {
   const cases: readonly (readonly [problem: RegExp, line: number, lines: readonly string[]])[] = [
     [/not JSON, at column 12/, 3, [invoke, ok, '{"process":x}']],
     [/"," or "}" is missing, at column 13/, 1, ['{"process":0']],
@@ -171,10 +171,10 @@ test('readJsonlHistory rejects malformed input, and reports the line', () => {
     [/a member name is missing, at column 15/, 1, ['{"process":0, }']],
     [/a value is missing, at column 13/, 1, ['{"process": }']],
     [/not JSON, at column 12/, 1, ['{"process":"0}']],
-    [/unexpected text after the value/, 1, [`${invoke} {}`]],
+    [/missing type/, 1, [`${invoke} {}`]],
     [/"f" appears twice/, 1, ['{"process":0,"f":"read","f":"read"}']],
     [/invalid escape/, 1, ['{"process":0,"value":"\\x"}']],
-    [/an event must be an object, not \[1\]/, 1, ['[1]']],
+    [/an event must be an object, not \[1\]/, 2, [invoke, '[1]']],
     [/process is a number in some/, 2, [invoke, '{"type":"invoke","f":"read","key":1}']],
     [/process is -1, not/, 1, ['{"process":-1,"type":"invoke","f":"read","key":1}']],
     [/process is 0.5, not/, 1, ['{"process":0.5,"type":"invoke","f":"read","key":1}']],
@@ -234,7 +234,7 @@ test('readJsonlHistory rejects malformed input, and reports the line', () => {
   }
 });
 
-test('readJsonlHistory rejects a history without operations, and the error has no line number', () => {
+test('readHistory rejects a history without operations, and the error has no line number', () => {
   for (const lines of [[], [''], ['{"process":"nemesis","type":"info","f":"kill"}']]) {
     assert.throws(
       () => readJsonlHistory(lines),
@@ -243,7 +243,7 @@ test('readJsonlHistory rejects a history without operations, and the error has n
   }
 });
 
-test('readJsonlHistory parses a number with many zeros in linear time', async () => {
+test('readHistory parses a number with many zeros in linear time', async () => {
   const value = `1${'0'.repeat(1_000_000)}1`;
   const event = `{"process":0,"type":"invoke","f":"write","key":1,"value":${value}}`;
   const relativeCost = await relativeCpuCost(() => readJsonlHistory([event]));
@@ -251,7 +251,7 @@ test('readJsonlHistory parses a number with many zeros in linear time', async ()
   assert.ok(relativeCost < 100, `took ${relativeCost} times the reference workload`);
 });
 
-test('readJsonlHistory parses a string value with millions of characters', () => {
+test('readHistory parses a string value with millions of characters', () => {
   const long = 'x'.repeat(12_000_000);
   const event = `{"process":0,"type":"invoke","f":"write","key":1,"value":"${long}"}`;
   assert.equal(read(event).length, 1);

@@ -1,11 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import {
-  type CheckResult,
-  checkHistory,
-  readJsonlHistory,
-} from '../../../../src/lab/check/checker/index.ts';
+import { type CheckResult, checkHistory } from '../../../../src/lab/check/checker/index.ts';
 import { deepTest, deepUnless } from '../../../support/tiers.ts';
+import { readJsonlHistory } from './json-lines.ts';
 import { type RandomHistoryOptions, randomHistory } from './random.ts';
 import { Recorder } from './recorder.ts';
 import { type SimulatedHistoryOptions, simulatedHistory } from './simulated.ts';

@@ -11,9 +11,9 @@ import {
   type MinimalPart,
   minimize,
   type Operation,
-  readJsonlHistory,
   showOperation,
 } from '../../../../src/lab/check/checker/index.ts';
+import { readJsonlHistory } from './json-lines.ts';
 import { randomHistory, seeded } from './random.ts';
 import { timeline } from './timeline.ts';
 import { wingGongSearch } from './wing-gong-search.ts';

@@ -1,14 +1,11 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import {
-  checkHistory,
-  type Operation,
-  readJsonlHistory,
-} from '../../../../src/lab/check/checker/index.ts';
+import { checkHistory, type Operation } from '../../../../src/lab/check/checker/index.ts';
 import { registerOf } from '../../../../src/lab/check/checker/register.ts';
 import { search, type Tuning } from '../../../../src/lab/check/checker/search.ts';
 import { scheduleOf } from '../../../../src/lab/check/checker/segments.ts';
 import { deepTest } from '../../../support/tiers.ts';
+import { readJsonlHistory } from './json-lines.ts';
 import { isLinearizable } from './oracle.ts';
 import { randomHistory, seeded } from './random.ts';
 

@@ -1,6 +1,7 @@
 /** Records the history of clients that each do one operation. */
 
-import { type History, readJsonlHistory } from '../../../../src/lab/check/checker/index.ts';
+import type { History } from '../../../../src/lab/check/checker/index.ts';
+import { readJsonlHistory } from './json-lines.ts';
 
 /** Completes an operation as ok. For a read, `value` is the result. */
 type End = (value?: unknown) => void;

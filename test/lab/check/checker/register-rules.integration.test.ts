@@ -2,11 +2,8 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import {
-  checkHistory,
-  type History,
-  readJsonlHistory,
-} from '../../../../src/lab/check/checker/index.ts';
+import { checkHistory, type History } from '../../../../src/lab/check/checker/index.ts';
+import { readJsonlHistory } from './json-lines.ts';
 import { randomHistory } from './random.ts';
 
 const seeds = Array.from({ length: 300 }, (_, seed) => seed);

@@ -1,6 +1,7 @@
 /** Parses register histories from ASCII timelines. */
 
-import { type History, readJsonlHistory } from '../../../../src/lab/check/checker/index.ts';
+import type { History } from '../../../../src/lab/check/checker/index.ts';
+import { readJsonlHistory } from './json-lines.ts';
 import { parseTimelineCalls } from './timeline-calls.ts';
 
 /**

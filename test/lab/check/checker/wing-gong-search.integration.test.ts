@@ -1,7 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { checkHistory, readJsonlHistory } from '../../../../src/lab/check/checker/index.ts';
+import { checkHistory } from '../../../../src/lab/check/checker/index.ts';
 import { isDeep } from '../../../support/tiers.ts';
+import { readJsonlHistory } from './json-lines.ts';
 import { isLinearizable } from './oracle.ts';
 import { randomHistory } from './random.ts';
 import { type InjectedAnomaly, simulatedHistory } from './simulated.ts';

@@ -70,7 +70,7 @@ export class CheckedNode {
   }
 
   get role(): string {
-    return this.raft.view.role.kind;
+    return this.raft.state.role.kind;
   }
 
   #boot(): Raft<Command> {
@@ -84,12 +84,12 @@ export class CheckedNode {
       snapshot: this.durable.snapshot?.meta ?? null,
       entries: this.durable.entries,
     });
-    specification.started(id, raft.view);
+    specification.started(id, raft.state);
     return raft;
   }
 
   get hasFailed(): boolean {
-    return this.raft.view.haltReason !== null;
+    return this.raft.state.haltReason !== null;
   }
 
   /** Fails the oldest pending write, and thereby all later ones. */
@@ -126,7 +126,7 @@ export class CheckedNode {
 
   step(input: Input<Command>): void {
     this.raft.step(input);
-    this.options.specification.stepped(this.id, input, this.raft.view);
+    this.options.specification.stepped(this.id, input, this.raft.state);
   }
 
   requestId(): ReturnType<typeof asRequestId> {
@@ -139,7 +139,7 @@ export class CheckedNode {
 
   #takeEffects(): readonly Effect<Command>[] {
     const effects = this.raft.drain();
-    if (effects.length > 0) this.options.specification.drained(this.id, effects, this.raft.view);
+    if (effects.length > 0) this.options.specification.drained(this.id, effects, this.raft.state);
     for (const { kind } of effects) this.counts.set(kind, (this.counts.get(kind) ?? 0) + 1);
     return effects;
   }

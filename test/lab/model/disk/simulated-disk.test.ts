@@ -7,14 +7,11 @@ import {
   SimulatedDisk,
   type SimulatedDiskFaults,
 } from '../../../../src/lab/model/disk/simulated-disk.ts';
-import {
-  allSurvives,
-  nothingSurvives,
-  type Survival,
-} from '../../../../src/lab/model/disk/survival.ts';
+import { nothingSurvives, type Survival } from '../../../../src/lab/model/disk/survival.ts';
 import { settled, VirtualClock } from '../../../../src/lab/model/time/virtual-clock.ts';
 import type { Disk, DiskFile } from '../../../../src/persistence/disk/disk.ts';
 import { createRandom, nextFraction, nextInteger } from '../../../../src/raft/index.ts';
+import { allSurvives } from './all-survives.ts';
 
 const noFaults: SimulatedDiskFaults = {
   diskMs: 0,

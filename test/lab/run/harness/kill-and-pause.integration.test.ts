@@ -4,7 +4,7 @@ import assert from 'node:assert/strict';
 import { existsSync, mkdtempSync, readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { readTrace } from '../../../../src/observe/trace/index.ts';
+import { readTrace } from '../../../observe/trace/read-trace.ts';
 import { Child, hangMs, run } from '../../../support/process.ts';
 import { deepTest, deepUnless } from '../../../support/tiers.ts';
 import {

@@ -5,7 +5,7 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, test } from 'node:test';
 import { parseTestFlags } from '../../../../src/lab/cli/test-command.ts';
-import { readTrace } from '../../../../src/observe/trace/index.ts';
+import { readTrace } from '../../../observe/trace/read-trace.ts';
 import { repositoryFile, run } from '../../../support/process.ts';
 import { deepTest, deepUnless } from '../../../support/tiers.ts';
 import {

@@ -24,7 +24,7 @@ test('a scenario fails instead of hanging if the leader never sends a heartbeat'
   const { step } = Raft.prototype;
   t.mock.method(Raft.prototype, 'step', function (this: Raft<unknown>, input: never) {
     const isIgnored =
-      (input as { kind: string }).kind === 'tick' && this.view.role.kind === 'leader';
+      (input as { kind: string }).kind === 'tick' && this.state.role.kind === 'leader';
     if (!isIgnored) step.call(this, input);
   });
   const script = 'cluster n1 n2 n3\ntimeout n1\nsettle\nheartbeat n1\n';

@@ -5,45 +5,25 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { PassThrough } from 'node:stream';
-import { exactlyOnce, jsonFormat } from 'raftwright/machine';
+import { LocalNetwork, startNode } from 'raftwright';
 import { errorCodes, MaelstromNode, RpcError } from 'raftwright/maelstrom';
 import { Registry, textFormat } from 'raftwright/metrics';
-import { asNodeId, membershipOf, type Outcome, Replica, realClock } from 'raftwright/replica';
-import { drawPlan, noFaults, simulate } from 'raftwright/simulator';
-import {
-  FileStore,
-  MemoryStore,
-  nodeDisk,
-  StoreRefusal,
-  storeConformance,
-} from 'raftwright/storage';
+import { drawPlan, simulate } from 'raftwright/simulator';
+import { FileStore, nodeDisk, StoreRefusal, storeConformance } from 'raftwright/storage';
 import { Counter, checkSampleHistory, commitOne, keepValue } from './pure.ts';
 
-function numberOf(value: unknown): number {
-  if (typeof value !== 'number') throw new TypeError(`not a number: ${value}`);
-  return value;
-}
-
-async function replicate(): Promise<Outcome<number>> {
-  const id = asNodeId('n1');
-  const replica = await Replica.start<number, 'total', number>({
-    id,
-    membership: membershipOf([id]),
-    seed: 1,
-    machine: exactlyOnce(new Counter(), {
-      snapshots: jsonFormat(numberOf),
-      results: jsonFormat(numberOf),
-      sizeOf: () => 8,
-    }),
-    sizeOf: () => 8,
-    store: new MemoryStore(),
-    transport: { send: () => {} },
-    clock: realClock,
+async function replicate(): Promise<number> {
+  const node = await startNode({
+    id: 'n1',
+    nodes: ['n1'],
+    network: new LocalNetwork(),
+    machine: () => new Counter(),
+    storage: 'memory',
   });
   try {
-    return await replica.submit({ kind: 'command', command: 2 }, 5000);
+    return await node.command(2);
   } finally {
-    replica.stop();
+    await node.stop();
   }
 }
 
@@ -92,15 +72,14 @@ function countRequests(): string {
 }
 
 assert.deepEqual(commitOne('hello'), ['hello']);
-assert.equal(keepValue(), '9007199254740993');
+assert.equal(keepValue(), 7);
 assert.match(checkSampleHistory(), /^Linearizable: 1 key/);
-const outcome = await replicate();
-assert.ok(outcome.kind === 'done' && outcome.result === 2);
+assert.equal(await replicate(), 2);
 assert.equal(await refuseOtherNode(), 'otherNode');
 assert.match(await echo(), /"echo":"hello"/);
 assert.match(countRequests(), /^requests_total 3$/m);
 assert.ok(storeConformance.length > 0);
-const plan = drawPlan(17, { faultyMs: 1000, faults: noFaults });
+const plan = drawPlan(17, { faultyMs: 1000 });
 const { verdict } = await simulate({
   seed: 17,
   faults: 'none',

@@ -1,7 +1,7 @@
 /** A consumer program that uses only the entry points without I/O, and must compile without the Node.js types. */
 
-import { checkHistory, describeResult, readJsonlHistory } from 'raftwright/checker';
-import { KeyValueMachine, parseJson, type StateMachine, stringifyJson } from 'raftwright/machine';
+import { checkHistory, describeResult, readHistory } from 'raftwright/checker';
+import { type Json, KeyValueMachine, type StateMachine } from 'raftwright/machine';
 import {
   asLogIndex,
   asNodeId,
@@ -12,7 +12,6 @@ import {
   membershipOf,
   Raft,
 } from 'raftwright/raft';
-import type { Clock, Observer, Outcome, Transport } from 'raftwright/replica';
 
 /** Commits a command in a single-node cluster whose writes are durable immediately. */
 export function commitOne(command: string): readonly string[] {
@@ -64,25 +63,17 @@ export class Counter implements StateMachine<number, 'total', number, number> {
   }
 }
 
-export function keepValue(): string {
+export function keepValue(): Json {
   const machine = new KeyValueMachine();
-  machine.apply({ kind: 'write', key: 'a', value: parseJson('9007199254740993') });
+  machine.apply({ kind: 'write', key: 'a', value: 7 });
   const result = machine.query({ kind: 'read', key: 'a' });
-  return result.kind === 'value' ? stringifyJson(result.value) : result.kind;
+  return result.kind === 'value' ? result.value : result.kind;
 }
 
 export function checkSampleHistory(): string {
-  const history = readJsonlHistory([
+  const events = [
     '{"process":0,"type":"invoke","f":"write","key":"x","value":1}',
     '{"process":0,"type":"ok","f":"write","key":"x","value":1}',
-  ]);
-  return describeResult(checkHistory(history));
-}
-
-/** The injected interfaces must also be usable without the Node.js types. */
-export interface Dependencies<Command, Result> {
-  readonly transport: Transport<Command, Result>;
-  readonly clock: Clock;
-  readonly observer: Observer;
-  readonly onOutcome: (outcome: Outcome<Result>) => void;
+  ];
+  return describeResult(checkHistory(readHistory(events.join('\n'))));
 }

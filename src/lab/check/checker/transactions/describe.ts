@@ -21,11 +21,6 @@ const maxTransactions = 12;
 /** The maximum number of reads and writes printed per transaction. */
 const maxOperations = 12;
 
-/** Formats a verdict and its explanation. The line count is bounded, and there is no trailing newline. */
-export function describeTransactions(result: TransactionsResult): string {
-  return [summaryOf(result), ...paragraphsOf(result)].join('\n\n');
-}
-
 /** Explains why a history is not valid, one paragraph per anomaly, most severe first. Empty for a valid history. */
 export function reasonsOfTransactions(result: TransactionsResult): readonly string[] {
   return result.verdict === 'valid' ? [] : [summaryOf(result), ...paragraphsOf(result)];

@@ -68,11 +68,11 @@ function deliverKinds(world: World, campaign: Campaign, kinds: readonly string[]
 /** Ticks a pre-candidate that is probing (asking one voter at a time) until it reaches a voter that responds. */
 function finishProbing(world: World, campaign: Campaign): void {
   const { node } = campaign;
-  const { memberships, settings } = node.raft.view;
+  const { memberships, settings } = node.raft.state;
   const { voters = [], outgoing = [] } = memberships.at(-1)?.membership ?? {};
   const maxTicks = (voters.length + outgoing.length) * settings.electionTimeoutTicks.max;
   for (let tick = 0; tick < maxTicks; tick++) {
-    const { role } = node.raft.view;
+    const { role } = node.raft.state;
     if (role.kind !== 'preCandidate' || !role.isProbing) return;
     node.step({ kind: 'tick' });
     deliverKinds(world, campaign, preVoteKinds);

@@ -9,7 +9,6 @@ import {
   checkListAppend,
   checkRwRegister,
 } from '../../../../../src/lab/check/checker/transactions/check.ts';
-import { describeTransactions } from '../../../../../src/lab/check/checker/transactions/describe.ts';
 import type {
   ListTransaction,
   RegisterTransaction,
@@ -17,6 +16,7 @@ import type {
 import { isDeep } from '../../../../support/tiers.ts';
 import { seeded } from '../random.ts';
 import { hasStrictOrder } from './brute-force.ts';
+import { describeTransactions } from './describe.ts';
 import { type SimulationOptions, simulateHistory } from './histories.ts';
 
 const seeds = Number(process.env['CHECKER_SEEDS'] ?? (isDeep ? 10_000 : 600));

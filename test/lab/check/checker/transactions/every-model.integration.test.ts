@@ -9,13 +9,13 @@ import {
   checkListAppend,
   checkRwRegister,
 } from '../../../../../src/lab/check/checker/transactions/check.ts';
-import { describeTransactions } from '../../../../../src/lab/check/checker/transactions/describe.ts';
 import type {
   AnomalyName,
   ModelName,
 } from '../../../../../src/lab/check/checker/transactions/models.ts';
 import { isDeep } from '../../../../support/tiers.ts';
 import { seeded } from '../random.ts';
+import { describeTransactions } from './describe.ts';
 import { randomHistory } from './random-histories.ts';
 import { hasOrderOfVersions, type Order, type Rule } from './version-orders.ts';
 

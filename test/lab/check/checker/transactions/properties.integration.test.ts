@@ -6,10 +6,10 @@ import {
   checkListAppend,
   checkRwRegister,
 } from '../../../../../src/lab/check/checker/transactions/check.ts';
-import { describeTransactions } from '../../../../../src/lab/check/checker/transactions/describe.ts';
 import type { Transaction } from '../../../../../src/lab/check/checker/transactions/transaction.ts';
 import { deepTest, isDeep } from '../../../../support/tiers.ts';
 import { seeded } from '../random.ts';
+import { describeTransactions } from './describe.ts';
 import { type SimulationOptions, simulateHistory } from './histories.ts';
 
 const seeds = Number(process.env['CHECKER_SEEDS'] ?? (isDeep ? 400 : 30));

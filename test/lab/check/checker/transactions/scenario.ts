@@ -3,8 +3,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { TransactionsResult } from '../../../../../src/lab/check/checker/transactions/check.ts';
-import { describeTransactions } from '../../../../../src/lab/check/checker/transactions/describe.ts';
 import type { ModelName } from '../../../../../src/lab/check/checker/transactions/models.ts';
+import { describeTransactions } from './describe.ts';
 
 export interface Scenario {
   readonly title: string;

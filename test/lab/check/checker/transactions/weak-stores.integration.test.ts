@@ -9,7 +9,6 @@ import {
   checkListAppend,
   checkRwRegister,
 } from '../../../../../src/lab/check/checker/transactions/check.ts';
-import { describeTransactions } from '../../../../../src/lab/check/checker/transactions/describe.ts';
 import type {
   ListTransaction,
   MicroOperation,
@@ -18,6 +17,7 @@ import type {
 } from '../../../../../src/lab/check/checker/transactions/transaction.ts';
 import { isDeep } from '../../../../support/tiers.ts';
 import { seeded } from '../random.ts';
+import { describeTransactions } from './describe.ts';
 import { transaction } from './histories.ts';
 
 type Read = readonly string[] | string | null;

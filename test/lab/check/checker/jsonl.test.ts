@@ -174,7 +174,7 @@ test('readHistory rejects malformed input, and reports the line', () => {
     [/missing type/, 1, [`${invoke} {}`]],
     [/"f" appears twice/, 1, ['{"process":0,"f":"read","f":"read"}']],
     [/invalid escape/, 1, ['{"process":0,"value":"\\x"}']],
-    [/an event must be an object, not \[1\]/, 2, [invoke, '[1]']],
+    [/unexpected "\[" between events/, 1, [`[${invoke}, [1]]`]],
     [/process is a number in some/, 2, [invoke, '{"type":"invoke","f":"read","key":1}']],
     [/process is -1, not/, 1, ['{"process":-1,"type":"invoke","f":"read","key":1}']],
     [/process is 0.5, not/, 1, ['{"process":0.5,"type":"invoke","f":"read","key":1}']],

@@ -43,7 +43,10 @@ const invalidOptions: readonly [more: object, message: RegExp][] = [
   [{ metrics: { registery: new Registry(), version: '1' } }, /did you mean registry/],
   [{ metrics: {} }, /metrics.registry must be a Registry of raftwright.metrics, got undefined/],
   [{ storage: { directory: '' } }, /storage.directory must be a non-empty path/],
-  [{ storage: { store: {} } }, /storage.store must be a Store, got an object with no properties/],
+  [
+    { storage: { store: {} } },
+    /storage.store must be a LogStore, got an object with no properties/,
+  ],
   [{ network: { addresses: {} } }, /network must be a Network, such as new TcpNetwork/],
   [{ machine: async () => new Sum() }, /machine must not be async/],
 ];

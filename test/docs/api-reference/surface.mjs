@@ -224,7 +224,9 @@ function checkWords(entry, name, symbol) {
 /** The symbols that some entry exports. */
 const exported = new Set(
   entries.flatMap(({ file }) =>
-    checker.getExportsOfModule(checker.getSymbolAtLocation(program.getSourceFile(file))).map(target),
+    checker
+      .getExportsOfModule(checker.getSymbolAtLocation(program.getSourceFile(file)))
+      .map(target),
   ),
 );
 

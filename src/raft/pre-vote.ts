@@ -19,14 +19,22 @@ import type { PreCandidate, RaftState } from './state.ts';
 import * as timing from './timing/index.ts';
 import { asTerm } from './types.ts';
 
-/** Becomes a pre-candidate, and asks the voters whether they would vote for this node. */
+/**
+ * Becomes a pre-candidate, and asks the voters whether they would vote for this node.
+ *
+ * Responses to earlier attempts do not count, because their senders may have found a leader since. But an
+ * election for term 1 cannot depose a leader, so in term 0 the earlier pre-vote just continues. A new cluster thus wins
+ * its first pre-vote in one round trip, however short its timeouts still are.
+ */
 export function becomePreCandidate(state: RaftState<unknown>): PreCandidate {
   state.campaigns++;
   resetElectionTimer(state);
+  const earlier = state.currentTerm === 0 && state.role.kind === 'preCandidate' ? state.role : null;
   const role: PreCandidate = {
     kind: 'preCandidate',
-    firstRound: state.preVoteRound + 1,
-    granted: [state.id],
+    firstRound: earlier?.firstRound ?? state.preVoteRound + 1,
+    granted: earlier?.granted ?? [state.id],
+    hasYielded: earlier?.hasYielded ?? false,
     isProbing: timing.startsWithProbing(state),
     ticksSinceRequest: 0,
   };
@@ -65,6 +73,7 @@ export function handlePreVoteRequest(state: RaftState<unknown>, message: PreVote
     isUpToDate(state.log, message.lastLogTerm, message.lastLogIndex) &&
     !timing.hasPreVotePriority(state, message);
   if (granted && timing.yieldFirstCampaign(state)) resetElectionTimer(state);
+  if (granted) yieldFirstElection(state, message);
   timing.recordFalseAlarm(state, message);
   detectLeaderStepDown(state, message);
   sendWhenDurable(state, {
@@ -75,6 +84,18 @@ export function handlePreVoteRequest(state: RaftState<unknown>, message: PreVote
     round: message.round,
     granted,
   });
+}
+
+/**
+ * All nodes of a new cluster start their pre-votes together, and would all win them and split the vote. So a node that
+ * grants a request with a higher round number, which starts at a random value, discards its own earlier requests. It
+ * does so only once, because the requester may be unable to win.
+ */
+function yieldFirstElection(state: RaftState<unknown>, { round }: PreVoteRequest): void {
+  const { role, currentTerm, preVoteRound } = state;
+  if (currentTerm > 0 || role.kind !== 'preCandidate' || role.hasYielded || round < preVoteRound)
+    return;
+  state.role = { ...role, firstRound: preVoteRound + 1, granted: [state.id], hasYielded: true };
 }
 
 /**

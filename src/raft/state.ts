@@ -49,6 +49,8 @@ export interface PreCandidate {
   readonly firstRound: number;
   /** The nodes that would vote for this one, itself included. */
   readonly granted: NodeId[];
+  /** Whether the node has let another go first in term 0: see `yieldFirstElection`. */
+  readonly hasYielded: boolean;
   /** Whether the node is probing: asking one voter at a time until one responds. See timing/pre-vote-probing.ts. */
   isProbing: boolean;
   ticksSinceRequest: number;

@@ -134,16 +134,18 @@ test('a running node with an outdated state machine version refuses commands of 
   const { clock, start } = storedNodes();
   const nodes = await Promise.all(['a', 'b', 'c'].map((id) => start(id, 3)));
   await clock.advance(4000);
-  await advanceUntilSettled(clock, nodes[2]?.stop() ?? reject());
-  const older = await start('c', 2);
-  await advanceUntilSettled(clock, nodes[0]?.command('anna*5') ?? reject());
+  const [follower, other] = nodes.filter((node) => node.leader !== node.id);
+  assert.ok(follower && other);
+  await advanceUntilSettled(clock, follower.stop());
+  const older = await start(follower.id, 2);
+  await advanceUntilSettled(clock, other.command('anna*5'));
   await clock.advance(1000);
   assert.match(
     (await older.stopped) ?? '',
     /the log has commands of machine version 3, .* runs version 2/,
   );
   assert.equal(
-    await advanceUntilSettled(clock, nodes[1]?.query('anna') ?? reject()),
+    await advanceUntilSettled(clock, other.query('anna')),
     5,
     'the other nodes keep serving',
   );

@@ -207,24 +207,28 @@ test('a delayed vote from an earlier election does not count', () => {
   );
 });
 
-test('a delayed pre-vote from an earlier attempt does not count', () => {
-  const node = new TestNode('n1', five);
-  node.timeOut();
-  const round = node.raft.state.preVoteRound;
-  node.tick(testSettings.electionTimeoutTicks.max);
-  assert.equal(node.role, 'preCandidate');
-  for (const voter of ['n2', 'n3', 'n4', 'n5']) {
-    node.receive(
-      message<PreVoteResponse>(voter, 'n1', {
+for (const [term, role] of [
+  [0, 'candidate'],
+  [1, 'preCandidate'],
+] as const) {
+  test(`after delayed pre-votes from an earlier attempt in term ${term}, the node is a ${role}`, () => {
+    const node = new TestNode('n1', five, { hardState: { term } });
+    node.timeOut();
+    const round = node.raft.state.preVoteRound;
+    node.tick(testSettings.electionTimeoutTicks.max);
+    assert.equal(node.role, 'preCandidate');
+    for (const voter of ['n2', 'n3', 'n4', 'n5']) {
+      const response = {
         kind: 'preVoteResponse',
-        term: asTerm(0),
+        term: asTerm(term),
         round,
         granted: true,
-      }),
-    );
-  }
-  assert.equal(node.role, 'preCandidate');
-});
+      } as const;
+      node.receive(message<PreVoteResponse>(voter, 'n1', response));
+    }
+    assert.equal(node.role, role);
+  });
+}
 
 test("a candidate's own vote counts only once it is durable", () => {
   const node = new TestNode('n1', three, { instantDisk: false });

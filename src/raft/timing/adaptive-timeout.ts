@@ -205,12 +205,16 @@ export function adaptToLink(state: RaftState<unknown>, peer: NodeId, ticks: numb
 
 /**
  * Raises T after a slow pre-vote response, even a late one: on a slow network, campaigns would otherwise fail forever.
- * The growth is limited, because a partition or a pause may have delayed the response.
+ * The growth is limited, because a partition or a pause may have delayed the response. In term 0 it is not, because T
+ * is only a guess until then, and the first election must last long enough for its votes to arrive.
  */
 export function adaptToPreVoteLatency(state: RaftState<unknown>, round: number): void {
   const start = preVoteStart(state, round);
   if (start === null) return;
-  const maxTicks = growthPerCampaign * state.electionTimeoutTicks;
+  const maxTicks =
+    state.currentTerm === 0
+      ? Number.POSITIVE_INFINITY
+      : growthPerCampaign * state.electionTimeoutTicks;
   const targetTicks = Math.min(roundTripsPerTimeout * (state.ticks - start), maxTicks);
   if (targetTicks > state.electionTicks)
     state.electionTicks = clampElectionTicks(state, targetTicks);

@@ -44,7 +44,10 @@ export function checkTermAndRole(
   view: NodeView,
 ): void {
   const role = view.role.kind;
-  if (view.role.kind === 'preCandidate' && view.role.firstRound !== node.firstPreVoteRound) {
+  if (
+    view.role.kind === 'preCandidate' &&
+    (node.role !== role || view.role.firstRound !== node.firstPreVoteRound)
+  ) {
     // The node has started a new pre-vote, so earlier granted pre-votes no longer count.
     beginPreVote(node);
     node.firstPreVoteRound = view.role.firstRound;

@@ -5,6 +5,8 @@
  * that a double would change is kept as text. All other values are plain JavaScript values.
  */
 
+import { endOfString, exceededLimit, type JsonLimits } from './json-text.ts';
+
 /** A JSON number kept as its source text, because converting it to a double would change it. */
 export class ExactNumber {
   readonly text: string;
@@ -39,8 +41,7 @@ export const maxJsonDepth = 500;
 
 class ExactNumberError extends Error {}
 
-/** The shortest JSON document that can exceed `maxJsonDepth`, since each nesting level needs two brackets. */
-const deepTextLength = 2 * (maxJsonDepth + 1);
+const defaultLimits: JsonLimits = { depth: maxJsonDepth, containers: Number.POSITIVE_INFINITY };
 
 /** Lets `parseJson` scan a batch of JSON documents for inexact numbers once, instead of once per document. */
 export class JsonTexts {
@@ -63,11 +64,17 @@ export class JsonTexts {
  * Parses a JSON text. Numbers that a double would change become `ExactNumber`.
  *
  * @param batch the batch that contains this document, if any
- * @throws SyntaxError when `text` is not JSON, or is nested more deeply than `maxJsonDepth`
+ * @param limits by default, only the depth is limited, to `maxJsonDepth`
+ * @throws SyntaxError when `text` is not JSON, or exceeds a limit
  */
-export function parseJson(text: string, batch: JsonTexts | null = null): Json {
+export function parseJson(
+  text: string,
+  batch: JsonTexts | null = null,
+  limits: JsonLimits = defaultLimits,
+): Json {
+  const exceeded = exceededLimit(text, limits);
+  if (exceeded !== null) throw new SyntaxError(exceeded);
   const rounded: Json = JSON.parse(text);
-  if (text.length >= deepTextLength && isDeeperThan(maxJsonDepth, rounded)) throw tooDeepError();
   const isSuspicious = batch?.hasUnusualNumber !== false && hasUnusualNumber(text);
   if (!isSuspicious || !hasInexactNumber(text)) return rounded;
   return withExactNumbers(rounded, JSON.parse(quoteInexactNumbers(text)));
@@ -192,13 +199,6 @@ function quoteInexactNumbers(text: string): string {
   return parts.join('') + text.slice(copied);
 }
 
-/** The position of the quote that ends the string at `start`. */
-function endOfString(text: string, start: number): number {
-  let at = start + 1;
-  while (at < text.length && text[at] !== '"') at += text[at] === '\\' ? 2 : 1;
-  return at;
-}
-
 function endOfNumber(text: string, start: number): number {
   let at = start + 1;
   while (at < text.length && /[0-9.eE+-]/.test(text[at] ?? '')) at++;
@@ -229,23 +229,6 @@ function withoutTrailingZeros(digits: string): string {
   let end = digits.length;
   while (digits[end - 1] === '0') end--;
   return digits.slice(0, end);
-}
-
-/** Whether arrays and objects are nested more deeply than `levels`. A plain value has level 0. */
-export function isDeeperThan(levels: number, value: Json): boolean {
-  if (value === null || typeof value !== 'object' || value instanceof ExactNumber) return false;
-  if (levels === 0) return true;
-  if (isArray(value)) {
-    for (const part of value) if (isDeeperThan(levels - 1, part)) return true;
-    return false;
-  }
-  // Avoids allocating a list of keys, because this runs for every large message.
-  for (const name in value) if (isDeeperThan(levels - 1, value[name] ?? null)) return true;
-  return false;
-}
-
-function tooDeepError(): SyntaxError {
-  return new SyntaxError(`nested more than ${maxJsonDepth} levels deep`);
 }
 
 function writeExactly(value: unknown): string {

@@ -1,23 +1,26 @@
 /** Measures commands, and rejects those that the other nodes could not parse, before they get into the log. */
 
-import { isDeeperThan, type Json, maxJsonDepth, stringifyJson } from '../machine/json.ts';
+import { maxJsonDepth, stringifyJson } from '../machine/json.ts';
+import { exceededLimit, type JsonLimits } from '../machine/json-text.ts';
 import { malformed } from './errors.ts';
 
 /** The maximum size of a command as JSON, in bytes. A command must fit in a single message line to a peer. */
 const maxCommandBytes = 8 * 1024 * 1024;
 
-/** The maximum JSON nesting depth of a command. It leaves room for the peer message that wraps the command. */
-const maxCommandDepth = maxJsonDepth - 15;
+/** The limits of a line. Parsed, this many empty objects take 64 MB. */
+export const lineLimits: JsonLimits = { depth: maxJsonDepth, containers: 1_000_000 };
 
-/** @throws RpcError when the command is too large, or nested too deeply */
+/** These leave room for the peer message that wraps the command, and for the other entries of an append. */
+const commandLimits: JsonLimits = { depth: maxJsonDepth - 15, containers: 500_000 };
+
+/** @throws RpcError when the command exceeds a limit */
 export function checkedSizeOf(command: unknown): number {
-  const bytes = sizeOf(command);
+  const text = stringifyJson(command);
+  const bytes = Buffer.byteLength(text);
   if (bytes > maxCommandBytes)
     throw malformed(`command size of ${bytes} bytes exceeds the limit of ${maxCommandBytes}`);
-  // Each nesting level takes at least two bytes, so small commands can skip the check.
-  if (bytes > 2 * maxCommandDepth && isDeeperThan(maxCommandDepth, command as Json)) {
-    throw malformed(`the command is nested more than ${maxCommandDepth} levels deep`);
-  }
+  const exceeded = exceededLimit(text, commandLimits);
+  if (exceeded !== null) throw malformed(`the command is ${exceeded}`);
   return bytes;
 }
 

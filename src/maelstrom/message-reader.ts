@@ -6,6 +6,8 @@
  */
 
 import { type Json, parseJson } from '../machine/json.ts';
+import { outlineOf } from '../machine/json-text.ts';
+import { lineLimits } from './command-size.ts';
 import { type Line, LineReader } from './lines.ts';
 import {
   checkMessage,
@@ -29,7 +31,7 @@ export type ParsedLine =
       readonly replyTo: ReturnAddress | null;
     };
 
-/** An oversized line is still parsed if it is at most this many times the limit, so that its sender gets an error. */
+/** An oversized line is still kept if it is at most this many times the limit, so that its sender gets an error. */
 const oversizeFactor = 4;
 
 export class MessageReader {
@@ -66,14 +68,15 @@ export class MessageReader {
 
 function parseLine(line: Line, maxLineBytes: number): ParsedLine {
   const { text } = line;
-  if (line.kind === 'faulty') return rejected(line.fault, text, tryParse(text));
+  if (line.kind === 'faulty') return rejected(line.fault, text, envelopeOf(text));
+  if (line.bytes > maxLineBytes)
+    return rejected(`${line.bytes} bytes long`, text, envelopeOf(text));
   let value: Json;
   try {
-    value = parseJson(text, line.batch);
+    value = parseJson(text, line.batch, lineLimits);
   } catch (error) {
-    return rejected(`not JSON: ${(error as Error).message}`, text, tryParse(text));
+    return rejected(`not JSON: ${(error as Error).message}`, text, envelopeOf(text));
   }
-  if (line.bytes > maxLineBytes) return rejected(`${line.bytes} bytes long`, text, value);
   const checked = checkMessage(value);
   if (!checked.ok) return rejected(checked.fault, text, value);
   return { ok: true, message: checked.message, bytes: line.bytes + 1 };
@@ -83,10 +86,10 @@ function rejected(fault: string, text: string, value: Json): ParsedLine {
   return { ok: false, fault, text, replyTo: returnAddress(value) };
 }
 
-/** Parses a malformed line only to find its sender, so the limits of `parseJson` do not apply. */
-function tryParse(text: string): Json {
+/** Parses only as much of a refused line as is needed to find its sender: the message, and the fields of its body. */
+function envelopeOf(text: string): Json {
   try {
-    return JSON.parse(text);
+    return JSON.parse(outlineOf(text, 2) ?? 'null');
   } catch {
     return null;
   }

@@ -15,7 +15,7 @@ import { logToStderr } from './log-line.ts';
 import { abbreviate, MalformedLineLog } from './malformed-line-log.ts';
 import { type Body, checkNodeIds, type MaelstromMessage, type ReturnAddress } from './message.ts';
 import { MessageReader, type ParsedLine } from './message-reader.ts';
-import { lineWriterTo, type MessageSink } from './output.ts';
+import { lineWriterTo, type MessageSink, maxUnreadBytes } from './output.ts';
 
 /** Request metadata that is passed to a handler along with the body. */
 export interface RequestContext {
@@ -117,6 +117,9 @@ const defaultMaxLineBytes = 12 * 1024 * 1024;
 /** The maximum number of messages queued while the node is initializing. */
 const maxEarlyMessages = 10_000;
 
+/** While the lines of the unanswered requests have this many bytes, further requests get error 11. */
+const maxOpenBytes = 64 * 1024 * 1024;
+
 /**
  * A node of any Maelstrom workload: reads requests, calls handlers, writes replies.
  *
@@ -144,7 +147,11 @@ export class MaelstromNode {
   #isReady = false;
   #initId = 0;
   /** Messages that arrived after `init`, but before the initializers are done. */
-  readonly #earlyMessages: MaelstromMessage[] = [];
+  readonly #earlyMessages: { readonly message: MaelstromMessage; readonly bytes: number }[] = [];
+  /** The size of the early messages, and of those whose handlers are running. */
+  #openBytes = 0;
+  #beforeInitReply: (() => Promise<void>) | null = null;
+  #onMessage: ((message: MaelstromMessage) => void) | null = null;
   #nextMsgId: number;
   #runningHandlers = 0;
   #onIdle: (() => void) | null = null;
@@ -205,6 +212,16 @@ export class MaelstromNode {
   /** Registers `initializer` to run after `init` arrives and before the node replies with `init_ok`. */
   onInit(initializer: () => void | Promise<void>): void {
     this.#initializers.push(initializer);
+  }
+
+  /** @internal Delays `init_ok` until `wait` has resolved. Unlike during `onInit`, the node handles messages meanwhile. */
+  beforeInitReply(wait: () => Promise<void>): void {
+    this.#beforeInitReply = wait;
+  }
+
+  /** @internal Calls `listener` for each incoming message, before its handler. */
+  onMessage(listener: (message: MaelstromMessage) => void): void {
+    this.#onMessage = listener;
   }
 
   /** Calls `action` after the node has answered its last request. */
@@ -277,7 +294,12 @@ export class MaelstromNode {
     const { input, output = process.stdout } = this.#options;
     const reader = new MessageReader(this.#maxLineBytes, (received) => this.#handleLine(received));
     await new Promise<void>((resolve) => {
-      const stream = readChunks(input, (chunk) => reader.push(chunk));
+      const stream = readChunks(input, (chunk) => {
+        reader.push(chunk);
+        if (this.bufferedBytes <= maxUnreadBytes) return;
+        stream.pause();
+        this.#writer.flush(() => stream.resume());
+      });
       stream.on('end', () => {
         reader.end();
         // Wait one event loop iteration, so that work started by the last input lines counts as pending.
@@ -309,7 +331,7 @@ export class MaelstromNode {
   #handleLine(received: ParsedLine): void {
     if (received.ok) {
       this.#observer.onLineRead?.(received.message.src, received.bytes);
-      return this.receive(received.message);
+      return this.#receive(received.message, received.bytes);
     }
     const { fault, text, replyTo } = received;
     this.#observer.onMalformedLine?.();
@@ -317,8 +339,13 @@ export class MaelstromNode {
     this.#replyError(replyTo, malformed(fault));
   }
 
-  /** Handles a message. `run` calls it for each line. */
+  /** Handles a message, as `run` does for each line. */
   receive(message: MaelstromMessage): void {
+    this.#receive(message, 0);
+  }
+
+  #receive(message: MaelstromMessage, bytes: number): void {
+    this.#onMessage?.(message);
     const { src, dest, body } = message;
     if (body.in_reply_to !== undefined) return this.#handleReply(message, body.in_reply_to);
     const { type } = body;
@@ -332,24 +359,32 @@ export class MaelstromNode {
         this.#identity === null ? error : this.#mapUnknownTypeError(error, body),
       );
     }
+    const isFull = this.#openBytes > maxOpenBytes;
     if (!this.#isReady && type !== 'init') {
-      const mayWait = this.#identity !== null && this.#earlyMessages.length < maxEarlyMessages;
-      if (mayWait) return void this.#earlyMessages.push(message);
-      const text = 'not initialized yet';
-      return this.#reply(replyTo, { type: 'error', code: errorCodes.temporarilyUnavailable, text });
+      if (this.#identity === null || isFull || this.#earlyMessages.length >= maxEarlyMessages)
+        return this.#replyUnavailable(replyTo, 'not initialized yet');
+      this.#openBytes += bytes;
+      return void this.#earlyMessages.push({ message, bytes });
     }
+    // Messages without a `msg_id`, such as those of Raft, must get through, because the open requests wait for them.
+    if (isFull && replyTo !== null) return this.#replyUnavailable(replyTo, 'overloaded');
     if (this.#identity === null) this.#initId = message.id ?? 0;
-    this.#call(handler, message, replyTo);
+    this.#call(handler, message, replyTo, bytes);
   }
 
-  #call(handler: Handler, message: MaelstromMessage, replyTo: ReturnAddress | null): void {
+  #call(
+    handler: Handler,
+    message: MaelstromMessage,
+    replyTo: ReturnAddress | null,
+    bytes: number,
+  ): void {
     const { id, src, body } = message;
     const isOlderThanInit = id !== undefined && id < this.#initId;
     try {
       const result = handler(body, { src, wantsReply: replyTo !== null, isOlderThanInit });
       // Fast path: most peer messages are handled synchronously, with an immediate reply or none.
       if (!isNativePromise(result)) return this.#reply(replyTo, result);
-      void this.#replyLater(replyTo, result);
+      void this.#replyLater(replyTo, result, bytes);
     } catch (error) {
       this.#replyError(replyTo, this.#asRpcError(error));
     }
@@ -358,8 +393,10 @@ export class MaelstromNode {
   async #replyLater(
     replyTo: ReturnAddress | null,
     reply: Promise<Reply | undefined>,
+    bytes: number,
   ): Promise<void> {
     this.#runningHandlers++;
+    this.#openBytes += bytes;
     try {
       this.#reply(replyTo, await reply);
     } catch (error) {
@@ -367,6 +404,7 @@ export class MaelstromNode {
       this.#replyError(replyTo, this.#asRpcError(error));
     }
     this.#runningHandlers--;
+    this.#openBytes -= bytes;
     this.#checkIdle();
   }
 
@@ -413,6 +451,10 @@ export class MaelstromNode {
     this.#reply(replyTo, { type: 'error', code: error.code, text: error.message });
   }
 
+  #replyUnavailable(replyTo: ReturnAddress | null, text: string): void {
+    this.#reply(replyTo, { type: 'error', code: errorCodes.temporarilyUnavailable, text });
+  }
+
   readonly #initialize: Handler = async ({ node_id, node_ids }, { src }) => {
     if (this.#identity !== null) {
       const text = `already initialized as ${this.#identity.id}`;
@@ -436,12 +478,15 @@ export class MaelstromNode {
     } finally {
       this.#clock.after(0, () => this.#receiveEarly());
     }
+    if (this.#beforeInitReply !== null) await this.#beforeInitReply();
     return { type: 'init_ok' };
   };
 
   /** Handles the messages that were queued during initialization, or rejects them if initialization failed. */
   #receiveEarly(): void {
-    for (const message of this.#earlyMessages.splice(0)) this.receive(message);
+    const messages = this.#earlyMessages.splice(0);
+    for (const { bytes } of messages) this.#openBytes -= bytes;
+    for (const { message, bytes } of messages) this.#receive(message, bytes);
     this.#checkIdle();
   }
 

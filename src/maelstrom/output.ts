@@ -26,6 +26,12 @@ export type OnLine = (dest: string, bytes: number) => void;
 /** Once this many characters are buffered, they are written without waiting for the next event loop turn. */
 const flushThresholdChars = 32 * 1024;
 
+/** While the reader leaves this many bytes unread, the node stops reading its input. */
+export const maxUnreadBytes: number = 64 * 1024 * 1024;
+
+/** Pending requests and timers still produce messages then. Beyond this many bytes they are lost, as on a network. */
+const maxBufferedBytes = 2 * maxUnreadBytes;
+
 export class LineWriter implements MessageSink {
   readonly #stream: Writable;
   readonly #write: (lines: Buffer, taken?: () => void) => void;
@@ -48,6 +54,7 @@ export class LineWriter implements MessageSink {
   }
 
   push(message: MaelstromMessage): void {
+    if (this.#stream.writableLength > maxBufferedBytes) return;
     this.#lines += `{${membersOf(message)}\n`;
     if (this.#onLine !== null) this.#ends.push({ dest: message.dest, end: this.#lines.length });
     if (this.#lines.length >= flushThresholdChars) return this.#writeLines();

@@ -87,6 +87,11 @@ export class ReplicatedMachine<
     return this.#requireRunning().machine.query(query);
   }
 
+  /** Whether this node has found a leader and opened its session, so that requests take no longer than usual. */
+  get hasCaughtUp(): boolean {
+    return this.#running?.replica.hasCaughtUp ?? false;
+  }
+
   /** Estimates the round-trip time from the election timeout, which the leader derives from its own measurements. */
   get roundTripMs(): number {
     const { replica, settings } = this.#requireRunning();

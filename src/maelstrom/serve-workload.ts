@@ -5,6 +5,7 @@ import { MemoryStore } from '../persistence/memory.ts';
 import { realClock } from '../replica/index.ts';
 import type { MaelstromNode } from './node.ts';
 import { Deadlines } from './quirks/deadlines.ts';
+import { holdInitReply } from './quirks/init-reply.ts';
 import { findLauncher, isTestHarness } from './quirks/launcher.ts';
 import { storeForRun, useCustomStore } from './quirks/run-store.ts';
 import { ReplicatedMachine } from './replicated-machine.ts';
@@ -30,7 +31,7 @@ export function serveWorkload<
   const detectedLauncher = findLauncher();
   // A custom clock outside a test harness implies a simulation, which must not wait for real file I/O.
   const launcher = clock === realClock || isTestHarness(detectedLauncher) ? detectedLauncher : null;
-  const { isUnderMaelstrom = !createStore && launcher?.kind === 'maelstrom' } = options;
+  const { isUnderMaelstrom = !createStore && isTestHarness(launcher) } = options;
   const deadlines = new Deadlines(workload.name, { requestTimeoutMs, isUnderMaelstrom, clock });
 
   const openStore = async (): Promise<OpenedStore<Command>> => {
@@ -38,5 +39,6 @@ export function serveWorkload<
     return runStore ?? useCustomStore(node, createStore?.() ?? new MemoryStore(), launcher);
   };
   const raft = new ReplicatedMachine(node, workload.machine, { ...options, openStore });
+  holdInitReply(node, raft, launcher);
   handleRequests(node, workload, raft, { deadlines, observer, clock });
 }

@@ -1,4 +1,4 @@
-/** Tests that a node does not reply to clients that timed out while it was paused or down. */
+/** Tests that a node does not reply to clients that timed out while their requests waited, or the node was paused or down. */
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
@@ -13,6 +13,7 @@ import { workloadNamed } from './workloads/workload-cluster.ts';
 
 interface PausableNode {
   ask(msgId: number, body: object, id?: number): void;
+  hearFromPeer(): void;
   wait(ms: number): Promise<void>;
   pause(ms: number): void;
   replyTo(msgId: number): Body | undefined;
@@ -43,6 +44,8 @@ async function start(
   await virtual.advance(100);
   return {
     ask,
+    hearFromPeer: () =>
+      node.receive({ src: 'n1', dest: 'n0', body: { type: 'newerTerm', term: 0 } }),
     wait: (ms) => virtual.advance(ms),
     pause: (ms) => {
       pausedMs += ms;
@@ -106,4 +109,32 @@ test('a request that Maelstrom queued while the node was down is not answered', 
     assert.equal(node.replyTo(2)?.type, isUnderMaelstrom ? undefined : 'read_ok');
     assert.equal(node.replyTo(3)?.type, 'read_ok');
   }
+});
+
+/** Returns after how long a node without a quorum answers a request that follows a gap in its input; null if never. */
+async function replyMsAfterGap(gapMs: number, isEndedByPeer: boolean): Promise<number | null> {
+  const node = await start('g-set', ['n0', 'n1', 'n2'], { isUnderMaelstrom: true });
+  node.hearFromPeer();
+  await node.wait(gapMs);
+  if (isEndedByPeer) node.hearFromPeer();
+  node.ask(2, {});
+  for (let ms = 0; ms < 6000; ms += 10) {
+    if (node.replyTo(2) !== undefined) return ms;
+    await node.wait(10);
+  }
+  return null;
+}
+
+test("a request that may have waited behind a peer's message is answered before its client gives up", async () => {
+  for (const gapMs of [100, 700, 1000, 4000]) {
+    const replyMs =
+      (await replyMsAfterGap(gapMs, true)) ?? assert.fail(`no reply after ${gapMs} ms`);
+    assert.ok(gapMs + replyMs <= 4900, `${gapMs} + ${replyMs} ms`);
+    assert.ok(gapMs + replyMs >= 4500, 'the node uses the time that it has');
+  }
+  assert.equal(await replyMsAfterGap(6000, true), null);
+});
+
+test('a request to an idle node gets the whole timeout', async () => {
+  assert.equal(await replyMsAfterGap(6000, false), 4500);
 });

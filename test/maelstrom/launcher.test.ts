@@ -47,8 +47,8 @@ test('a node finds raftwright test among its ancestor processes, even if Java st
 
 test('with RAFTWRIGHT_RUN set, the nearest ancestor that is not a shell script is the test harness', () => {
   const commands = ['/bin/sh ./wrap', 'bash wrap', 'python3 test.py', 'java -jar ci.jar'];
-  assert.deepEqual(launcherAmong(commands, { hasRunName: true }), { pid: 98, kind: 'bench' });
-  assert.deepEqual(launcherAmong([], { hasRunName: true }), { pid: 100, kind: 'bench' });
+  assert.deepEqual(launcherAmong(commands, { hasRunName: true }), { pid: 98, kind: 'named' });
+  assert.deepEqual(launcherAmong([], { hasRunName: true }), { pid: 100, kind: 'named' });
 });
 
 test('a shell, script or IDE is not mistaken for a test harness just because its command line mentions one', () => {

@@ -4,7 +4,8 @@
  * - If the node replies before the client times out, it can report that the operation definitely failed. If the client
  *   times out first, the outcome is unknown.
  * - In some workloads, though not in lin-kv, a client leaves the network after a timeout. If a node
- *   then replies to it, Maelstrom stops reading that node's output. So late replies are dropped.
+ *   then replies to it, Maelstrom stops reading that node's output. So a request that has waited gets a shorter
+ *   timeout, and late replies are dropped.
  */
 
 import { type Clock, realClock } from '../../replica/index.ts';
@@ -14,7 +15,7 @@ import {
   removesTimedOutClients,
   replyCutoffMs,
 } from './client-timeout.ts';
-import { PauseDetector } from './pause-detector.ts';
+import { RequestAge } from './request-age.ts';
 
 /** The options that determine request timeouts. `ServeOptions` documents each field. */
 export interface DeadlineOptions {
@@ -29,14 +30,21 @@ const replyMs = 50;
 export class Deadlines {
   readonly #workload: string;
   readonly #options: DeadlineOptions;
+  #age: RequestAge | null = null;
 
   constructor(workload: string, options: DeadlineOptions) {
     this.#workload = workload;
     this.#options = options;
   }
 
-  /** The timeout of a request, on a network with this round-trip time. */
+  /** The timeout of the request that is being handled, on a network with this round-trip time. */
   timeoutMs(roundTripMs: number): number {
+    const timeoutMs = this.#fullTimeoutMs(roundTripMs);
+    if (this.#age === null) return timeoutMs;
+    return Math.min(timeoutMs, replyCutoffMs(this.#workload) - replyMs - this.#age.maxMs);
+  }
+
+  #fullTimeoutMs(roundTripMs: number): number {
     return (
       this.#options.requestTimeoutMs ?? defaultRequestTimeoutMs(this.#workload, roundTripMs / 2)
     );
@@ -47,7 +55,7 @@ export class Deadlines {
    * reply can arrive once stdin is closed.
    */
   get maxDrainMs(): number {
-    return this.timeoutMs(0) + replyMs;
+    return this.#fullTimeoutMs(0) + replyMs;
   }
 
   /** Returns a handler wrapper that drops a reply if Maelstrom may already have removed the timed-out client. */
@@ -57,19 +65,27 @@ export class Deadlines {
     const limitMs = replyCutoffMs(workload);
     // If the configured request timeout reaches the cutoff, assume that the clients wait longer than Maelstrom's
     // clients do, and drop no replies.
-    if (limitMs === Number.POSITIVE_INFINITY || this.timeoutMs(0) >= limitMs)
+    if (limitMs === Number.POSITIVE_INFINITY || this.#fullTimeoutMs(0) >= limitMs)
       return (handler) => handler;
-    let pauses: PauseDetector | null = null;
-    node.onInit(() => {
-      if (isUnderMaelstrom && removesTimedOutClients(workload)) pauses = new PauseDetector(clock);
-    });
-    node.onEnd(() => pauses?.stop());
+    if (isUnderMaelstrom && removesTimedOutClients(workload)) this.#trackAge(node, clock);
     return (handler) => async (body, context) => {
       // Ignore a request that was sent while the node was down, because its client may have timed out long ago.
-      if (pauses !== null && context.isOlderThanInit) return undefined;
-      const sentMs = pauses?.earliestSentMs() ?? clock.now();
+      if (this.#age !== null && context.isOlderThanInit) return undefined;
+      if (this.timeoutMs(0) <= 0) return undefined;
+      const sentMs = clock.now() - (this.#age?.maxMs ?? 0);
       const reply = await handler(body, context);
       return clock.now() - sentMs > limitMs ? undefined : reply;
     };
+  }
+
+  #trackAge(node: MaelstromNode, clock: Clock): void {
+    node.onInit(() => {
+      const age = new RequestAge(clock);
+      const peers = new Set(node.nodeIds);
+      node.onMessage(({ src }) => age.recordInput(peers.has(src)));
+      this.#age?.stop();
+      this.#age = age;
+    });
+    node.onEnd(() => this.#age?.stop());
   }
 }

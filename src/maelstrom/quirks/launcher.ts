@@ -11,11 +11,12 @@ import { type Ancestor, ancestors } from './ancestors.ts';
 export interface Launcher {
   readonly pid: number;
   /**
-   * - `bench`: `raftwright test`, or any program that sets RAFTWRIGHT_RUN.
+   * - `bench`: `raftwright test`.
+   * - `named`: a program that names its test with RAFTWRIGHT_RUN.
    * - `program`: any other program. It may be a harness, or run several tests.
    * - `script`: a shell script, whose pipelines are independent runs. Assumed if the process table cannot be read.
    */
-  readonly kind: 'maelstrom' | 'bench' | 'program' | 'script';
+  readonly kind: 'maelstrom' | 'bench' | 'named' | 'program' | 'script';
 }
 
 /** The information used to identify the launcher, the ancestor process that starts and restarts the nodes of a test. */
@@ -74,7 +75,7 @@ export function launcherOf(context: ProcessContext): Launcher | null {
   // Skip wrapper scripts: they get a new PID each time the node restarts, so they cannot identify the test run.
   const starter = others.find(({ command }) => !isScript(command));
   const pid = starter?.pid ?? context.parentPid;
-  if (context.hasRunName) return { pid, kind: 'bench' };
+  if (context.hasRunName) return { pid, kind: 'named' };
   const [parent] = others;
   if (parent === undefined) return isWindows() ? null : { pid, kind: 'script' };
   if (starter === undefined || shell.test(starter.command)) {
@@ -90,5 +91,5 @@ export function launcherOf(context: ProcessContext): Launcher | null {
 
 /** Whether the node was started by Maelstrom, or by a test harness that follows Maelstrom's conventions. */
 export function isTestHarness(launcher: Launcher | null): boolean {
-  return launcher?.kind === 'maelstrom' || launcher?.kind === 'bench';
+  return launcher !== null && ['maelstrom', 'bench', 'named'].includes(launcher.kind);
 }

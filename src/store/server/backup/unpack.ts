@@ -12,19 +12,6 @@ import type { OnProgress } from './restore-types.ts';
 import { openUnlinked } from './temp-file.ts';
 
 /**
- * The archive formats that Node.js 20 cannot read. Each row has the format's name, the offset of its magic number, the
- * magic number in hex, and a shell command that unpacks the format.
- */
-const unsupportedFormats = [
-  ['zstd', 0, '28b52ffd', 'zstd -dc FILE'],
-  ['xz', 0, 'fd377a585a00', 'xz -dc FILE'],
-  ['bzip2', 0, '425a68', 'bzip2 -dc FILE'],
-  ['lz4', 0, '04224d18', 'lz4 -dc FILE'],
-  ['zip', 0, '504b', 'unzip -p FILE NAME'],
-  ['tar', 257, '7573746172', 'tar -xOf FILE NAME'],
-] as const;
-
-/**
  * Opens a backup, and returns a file descriptor. A piped or compressed backup is first unpacked to a temporary file.
  *
  * @param path `-` for the standard input
@@ -71,19 +58,9 @@ export async function openUnpacked(
     file = await spoolToTempFile('receiving the backup', input, new PassThrough());
   }
   const compression = compressionOf(headOf(file));
-  if (compression !== null) {
-    const input = createReadStream('', { fd: file, start: compression.start });
-    file = await spoolToTempFile('unpacking the backup', input, compression.decoder);
-  }
-  const head = headOf(file).toString('hex');
-  const [format, , , command] =
-    unsupportedFormats.find(([, at, magic]) => head.startsWith(magic, 2 * at)) ?? [];
-  if (format === undefined) return file;
-  closeSync(file);
-  throw new InvalidBackupError(
-    `${path} is packed with ${format}`,
-    `Unpack it first, or pass - as the backup and pipe it in: ${command}`,
-  );
+  if (compression === null) return file;
+  const input = createReadStream('', { fd: file, start: compression.start });
+  return spoolToTempFile('unpacking the backup', input, compression.decoder);
 }
 
 function headOf(file: number): Buffer {

@@ -28,13 +28,11 @@ test('backups compressed with gzip or zip can be read', async () => {
   }
 });
 
-test('a backup in an unsupported archive format is rejected with the command that unpacks it', async () => {
-  const tar = Buffer.alloc(1024);
+test('a file in any other format is rejected with one message', async () => {
+  const tar = Buffer.alloc(10_240);
   tar.write('ustar', 257);
-  await assert.rejects(hashOf(Buffer.from('28b52ffd00', 'hex')), /zstd -dc/);
-  await assert.rejects(hashOf(Buffer.from('fd377a585a0000', 'hex')), /xz -dc/);
-  await assert.rejects(hashOf(Buffer.from('BZh9')), /bzip2 -dc/);
-  for (const file of [tar, gzipSync(tar)]) await assert.rejects(hashOf(file), /tar -xOf/);
+  for (const file of [Buffer.from('28b52ffd00', 'hex'), Buffer.from('BZh9'), tar, gzipSync(tar)])
+    await assert.rejects(hashOf(file), /cannot be restored: it is not a bbolt file/);
 });
 
 test('restore reads a backup from standard input', async () => {

@@ -194,7 +194,7 @@ export function handleTimeoutNow(
   message: TimeoutNow,
 ): void {
   const mayVote = membershipInEffect(state).voters.includes(state.id);
-  // The leader has missed that this node is behind, or is of a version that ignores it: see transfer.ts.
+  // The leader has missed that this node is behind: see transfer.ts.
   if (state.isBehind && role.leader === message.from) notifyLeader(state);
   else if (mayVote && role.leader === message.from) startElection(state, true);
   else drop(state, message, 'stale');

@@ -146,8 +146,7 @@ function sendHeartbeatResponse(state: RaftState<unknown>, to: NodeId, round: num
     round,
     matchIndex: minIndex(state.verifiedIndex, state.durability.durableIndex),
     priority: state.settings.priority,
-    // Leaders of 0.6.0 and earlier do not read `isBehind`. Priority 0 stops their automatic transfers.
-    ...(state.isBehind && { isBehind: true, priority: 0 }),
+    ...(state.isBehind && { isBehind: true }),
   });
 }
 

@@ -104,7 +104,7 @@ test('a transfer to a node that is still applying its log times out without paus
   assert.equal(leaderOf(cluster), slow);
 });
 
-test('a node that is still applying its log answers TimeoutNow with priority 0, for leaders of earlier versions', async () => {
+test('a node that is still applying its log answers TimeoutNow with isBehind, and starts no election', async () => {
   const { cluster, slow, leader } = await withBacklog(1);
   const { currentTerm: term } = leader.replica.status();
   const envelope = { from: idOf(leader), to: idOf(slow) };
@@ -112,7 +112,7 @@ test('a node that is still applying its log answers TimeoutNow with priority 0, 
   slow.replica.receive({ kind: 'timeoutNow', ...envelope, term });
   await cluster.clock.advance(0);
   const answer = cluster.sent.find(({ from }) => from === slow.id);
-  assert.ok(answer?.kind === 'heartbeatResponse' && answer.priority === 0);
+  assert.ok(answer?.kind === 'heartbeatResponse' && answer.isBehind);
   await cluster.clock.advance(100);
   assert.equal(slow.replica.status().currentTerm, term);
 });

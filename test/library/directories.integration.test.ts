@@ -44,13 +44,13 @@ async function createCluster(t: TestContext, nodes = ['a', 'b', 'c']) {
     await running.get(id)?.stop();
     await rm(join(root, id), { recursive: true });
   };
-  /** The network of an earlier version, which sends no identity handshakes. */
-  const earlier = (): Network => {
+  /** A network that sends no identity handshakes. */
+  const withoutHandshakes = (): Network => {
     const network = new TcpNetwork({ addresses });
     const { maxMessageBytes } = network;
     return { maxMessageBytes, open: ({ gate: _, ...endpoint }) => network.open(endpoint) };
   };
-  return { root, running, start, untilStanding, wipe, earlier };
+  return { root, running, start, untilStanding, wipe, withoutHandshakes };
 }
 
 test('a wiped node is excluded from the cluster, reports why, and rejoins with rejoinAs', async (t) => {
@@ -78,10 +78,10 @@ test('a wiped node is excluded from the cluster, reports why, and rejoins with r
   assert.equal(await running.get('b')?.query('sum', longTimeout), 5);
 });
 
-test('a cluster from an earlier release gets its ID once all nodes are upgraded, and loses no command', async (t) => {
-  const { start, untilStanding, wipe, earlier } = await createCluster(t);
+test('a cluster that ran without identity handshakes gets its ID once all nodes send them, and loses no command', async (t) => {
+  const { start, untilStanding, wipe, withoutHandshakes } = await createCluster(t);
   const ids = ['a', 'b', 'c'];
-  const [a] = await Promise.all(ids.map((id) => start(id, { network: earlier() })));
+  const [a] = await Promise.all(ids.map((id) => start(id, { network: withoutHandshakes() })));
   await a?.command(1, longTimeout);
   for (const [at, id] of ids.entries()) {
     const node = await start(id);

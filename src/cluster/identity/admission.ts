@@ -74,8 +74,8 @@ export function admittedBindings(
   const hasSaved = (claim: Binding, voter: string): boolean => {
     if (voter === core.id) return true;
     const handshake = handshakes.get(voter);
-    // Version 0.2.0 cannot persist claims. Count such a voter as if it had, although this leaves the cluster
-    // unprotected until the voter is upgraded.
+    // A voter without a data directory cannot persist claims. Count it as if it had, although this leaves the cluster
+    // unprotected.
     if (handshake === null) return true;
     if (handshake === undefined || bindingOf(saved, voter)?.isAdmitted !== true) return false;
     return handshake.loss === null && isSameClaim(claim, bindingOf(handshake.cluster, claim.node));

@@ -21,8 +21,8 @@ export interface Pledge {
 export interface InitialMembers {
   readonly nodes: readonly string[];
   /**
-   * Whether an existing cluster is choosing its first ID after an upgrade from version 0.2.0. All members must then
-   * take part, because a cluster with an ID rejects members that still run 0.2.0.
+   * Whether a cluster that already has data is choosing its first ID: see `Contents`. All members must then take part,
+   * because an empty directory could otherwise claim the name of an absent member that has voted.
    */
   readonly isUpgrade: boolean;
 }

@@ -60,7 +60,10 @@ export class Checkpoints implements Iterable<GuardCheckpoint> {
       lastSent: null,
       isOpen: false,
       greeting: () => handlers.createHandshake(checkpoint),
-      hear: (text) => handlers.onHandshake(checkpoint, text === null ? null : parseHandshake(text)),
+      hear: (text) => {
+        const handshake = text === null ? null : parseHandshake(text, connection.isOutgoing);
+        handlers.onHandshake(checkpoint, handshake);
+      },
       close: () => {
         if (this.delete(checkpoint)) handlers.onClosed?.();
       },
@@ -121,7 +124,7 @@ export class Checkpoints implements Iterable<GuardCheckpoint> {
       clusters.size > 1
         ? `correct the address that connects the clusters ${[...clusters].sort().join(' and ')}`
         : 'stop the process that runs on a copy of the data directory';
-    // Released versions match the start of this message, so it must not change.
+    // The peer classifies this message by its start: see rejections.ts.
     const reason = `another process goes by the name ${peer}: ${remedy}`;
     if (duplicates.some((duplicate) => rankOf(duplicate) >= rankOf(checkpoint))) return reason;
     for (const duplicate of duplicates) {

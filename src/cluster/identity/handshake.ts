@@ -1,5 +1,6 @@
 /** The identity handshake, which a node sends when it connects and again whenever its contents change. */
 
+import { tooOldError } from '../../common/too-old.ts';
 import { check, count, type Fields, flag, object } from '../../raft/parsing/fields.ts';
 import type { FormerRole, FormerRoles, RejoinRole } from './former-roles.ts';
 import type { TermRecord } from './history.ts';
@@ -10,7 +11,7 @@ import type { Binding, ClusterRecord, Position } from './record.ts';
  *
  * - `empty`: nothing, so it may be new or wiped;
  * - `restored`: a backup, from which a new cluster will start;
- * - `unidentified`: the log of a cluster that has no cluster ID, such as one created by version 0.2.0.
+ * - `unidentified`: the log of a cluster that has no cluster ID, as in a data directory written by version 0.2.0.
  */
 export type Contents = 'empty' | 'restored' | 'unidentified';
 
@@ -18,17 +19,17 @@ export type Contents = 'empty' | 'restored' | 'unidentified';
 export interface FileHealth {
   /** Describes the corruption that the node has found in its files. */
   readonly damage: string | null;
-  /** Whether the node fails to read a file from its disk. Always false if the sender is older than version 0.5.0. */
+  /** Whether the node fails to read a file from its disk. */
   readonly isUnreadable: boolean;
   /**
    * The current voters, sent for the benefit of a corrupt peer that cannot read the membership from its own log. Empty
-   * if no peer is corrupt, or if the sender is older than 0.5.0.
+   * if no peer is corrupt.
    */
   readonly voters: readonly string[];
   /** Whether the node is requesting approval to quarantine its files. */
   readonly isPetitioning: boolean;
-  /** The run IDs of the repair requests for which the node has verified all its files. Null before version 0.4.0. */
-  readonly checked: readonly string[] | null;
+  /** The run IDs of the repair requests for which the node has verified all its files. */
+  readonly checked: readonly string[];
   /** The run IDs of the repair requests that the node approves as leader. */
   readonly consents: readonly string[];
 }
@@ -61,11 +62,11 @@ export interface Handshake extends FileHealth {
    * `formerRoles` uses those instead of this role.
    */
   readonly rejoinsAs: RejoinRole | null;
-  /** The roles that the node has persisted. Null if it keeps none, as in a repair request or an earlier version. */
+  /** The roles that the node has persisted. Null in a repair request, and from a peer that runs 0.7.0. */
   readonly formerRoles: FormerRoles | null;
 }
 
-/** The latest handshake of each connected peer; null for a peer that sends none, as versions before 0.3.0 do. */
+/** The latest handshake of each connected peer; null for a peer without a data directory, which sends none. */
 export type PeerHandshakes = ReadonlyMap<string, Handshake | null>;
 
 export const runsWithoutIdentity = (handshake: Handshake | null): boolean =>
@@ -75,9 +76,15 @@ export const runsWithoutIdentity = (handshake: Handshake | null): boolean =>
 export const truncateDescription = (corruption: string): string =>
   corruption.length > 600 ? `…${corruption.slice(-600)}` : corruption;
 
-/** @throws Error if the handshake is malformed */
-export function parseHandshake(json: string): Handshake {
+/**
+ * @param isDialed whether this node has dialed the sender
+ * @throws Error if the handshake is malformed, or its sender is too old
+ */
+export function parseHandshake(json: string, isDialed = false): Handshake {
   const fields = object(JSON.parse(json), 'handshake');
+  // Only versions before 0.5.0 send no voters.
+  if ('run' in fields && !('voters' in fields))
+    throw tooOldError(isDialed ? 'the peer' : 'the caller');
   const { contents, rejoinsAs } = fields;
   check(
     contents === 'empty' || contents === 'restored' || contents === 'unidentified',
@@ -104,22 +111,10 @@ export function parseHandshake(json: string): Handshake {
 }
 
 function parseHealth(fields: Fields): FileHealth {
-  const isUnreadable = fields['isUnreadable'] === true;
-  const voters = fields['voters'] === undefined ? [] : stringArrayField(fields, 'voters');
-  if ((fields['checked'] ?? null) === null) {
-    return {
-      damage: null,
-      isUnreadable,
-      voters,
-      isPetitioning: false,
-      checked: null,
-      consents: [],
-    };
-  }
   return {
     damage: nullableStringField(fields, 'damage'),
-    isUnreadable,
-    voters,
+    isUnreadable: flag(fields, 'isUnreadable'),
+    voters: stringArrayField(fields, 'voters'),
     isPetitioning: flag(fields, 'isPetitioning'),
     checked: stringArrayField(fields, 'checked'),
     consents: stringArrayField(fields, 'consents'),

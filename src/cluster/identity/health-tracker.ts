@@ -73,7 +73,7 @@ export class HealthTracker {
     // checks.
     const hasChecked = (voter: string, run: string): boolean => {
       const handshake = handshakes.get(voter);
-      return handshake?.checked?.includes(run) === true && tracker.trusts(voter, handshake);
+      return handshake?.checked.includes(run) === true && tracker.trusts(voter, handshake);
     };
     const isAgreed = (run: string): boolean =>
       core?.role.kind === 'leader' &&

@@ -326,7 +326,7 @@ export class IdentityTracker {
       if (voter === core.id) return formerRoleOf(saved.formerRoles, peer) === role;
       const handshake = handshakes.get(voter);
       if (!handshake || !this.trusts(voter, handshake)) return false;
-      // Count a voter whose version keeps no roles, because it would block every repair during an upgrade.
+      // Count a voter that runs 0.7.0, which keeps no roles, because it would block every repair during an upgrade.
       return handshake.formerRoles === null || formerRoleOf(handshake.formerRoles, peer) === role;
     };
     return hasQuorum(membershipOf(core), hasSaved) ? role : null;

@@ -49,7 +49,7 @@ export interface Binding {
 export interface ClusterRecord {
   /** Chosen at random when the cluster is bootstrapped. */
   readonly id: string;
-  /** Whether the cluster was already running before it got its ID, as after an upgrade from 0.2.0. */
+  /** Whether the cluster was already running before it got its ID, as on data directories written by 0.2.0. */
   readonly isUpgraded: boolean;
   /** Sorted by name. */
   readonly bindings: readonly Binding[];

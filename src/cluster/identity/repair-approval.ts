@@ -34,7 +34,7 @@ export const isIntact = (handshake: Handshake): boolean =>
 
 /** Whether a member is still verifying its files for the repair request with this run ID. */
 export const isChecking = (handshake: Handshake | null, run: string): boolean =>
-  handshake?.checked?.includes(run) === false && isIntact(handshake) && hasData(handshake);
+  handshake?.checked.includes(run) === false && isIntact(handshake) && hasData(handshake);
 
 /**
  * Describes the state of each peer, to explain why a repair request has not been approved yet.
@@ -49,8 +49,7 @@ export function describePendingApproval(
   const states = [...new Set([...peers, ...handshakes.keys()])].sort().map((peer) => {
     const handshake = handshakes.get(peer);
     if (handshake === undefined) return `${peer} does not respond`;
-    if (handshake === null || handshake.checked === null)
-      return `${peer} runs a version before 0.4.0`;
+    if (handshake === null) return `${peer} has no data directory`;
     if (handshake.damage !== null) return `${peer} is damaged too`;
     if (handshake.isUnreadable) return `${peer} cannot read its files`;
     if (!hasData(handshake)) return `${peer} has no data`;

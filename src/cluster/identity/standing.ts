@@ -2,7 +2,7 @@
 export type Standing =
   /** The node's votes and acknowledgements count. */
   | { readonly kind: 'admitted' }
-  /** Nodes take part without identity checks, because some member runs 0.2.0. */
+  /** Nodes take part without identity checks, until all members have connected with a data directory. */
   | { readonly kind: 'unidentified' }
   /** The node is waiting for a majority of the initial members, in order to bootstrap the cluster. */
   | { readonly kind: 'founding' }

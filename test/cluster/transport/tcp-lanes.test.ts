@@ -157,37 +157,22 @@ test('a bulk connection needs an unused token from an open main connection, and 
   assert.deepEqual(a.received, ['b: right']);
 });
 
-test('a peer from an earlier release gets one connection, and only frame kinds that it supports', async (t) => {
-  const connections: Frame[][] = [];
+test('a peer whose welcome has no token is rejected as too old, and is sent no message', async (t) => {
+  const kinds = new Set<Frame['kind']>();
   const old = createServer((socket) => {
-    const [frames, reader] = [[] as Frame[], new FrameReader(2 ** 20)];
-    connections.push(frames);
+    const reader = new FrameReader(2 ** 20);
     socket.on('error', () => {});
-    socket.on('data', (chunk: Buffer) => {
-      socket.write(frame(frames.length === 0 ? 'welcome' : 'pong'));
-      reader.push(chunk, (got) => frames.push(got));
-    });
+    socket.once('data', () => socket.write(frame('welcome')));
+    socket.on('data', (chunk: Buffer) => reader.push(chunk, ({ kind }) => kinds.add(kind)));
   });
   t.after(() => old.close());
-  let sendHandshake = (_handshake: string): void => {};
-  const gate: TestNodeOptions['gate'] = {
-    begin() {},
-    watch(_peer, connection) {
-      sendHandshake = connection.tell;
-      return { isOpen: true, greeting: () => 'hello', hear() {}, close() {} };
-    },
-  };
   const addresses = { ...(await freeAddresses('a')), b: addressOf(await listenLocally(old)) };
-  const a = await open(t, 'a', addresses, { gate });
-  await until('a is connected', () => a.events.includes('connected b'));
-  sendHandshake('news');
-  a.links.send('b', Buffer.from('long'), 'bulk');
+  const a = await open(t, 'a', addresses);
+  const reason = /the peer speaks version 0\.6\.0 or older.*upgrade all nodes to 0\.7\.0 first/;
+  await until('a rejects b', () => a.events.some((event) => reason.test(event)));
   a.send('b', 'short');
-  await sleep(6000);
-  const kinds = connections.map((frames) =>
-    frames.map(({ kind }) => kind).filter((kind) => kind !== 'ping'),
-  );
-  assert.deepEqual(kinds, [['hello', 'greeting', 'message', 'message']]);
+  await sleep(3000);
+  assert.deepEqual([...kinds], ['hello']);
 });
 
 /**

@@ -163,7 +163,7 @@ const invalidHellos: readonly [
   [
     'a protocol version that is too old',
     { version: 1 },
-    /the caller speaks version 1, and this node 2/,
+    /the caller speaks version 1, and this node 2: upgrade all nodes to 0\.7\.0 first/,
   ],
   [
     'a protocol version that is too new',
@@ -307,9 +307,10 @@ async function unresponsiveNode(
   const server = createServer((socket) => {
     sockets.push(socket);
     socket.on('error', () => {});
-    socket.once('data', () => {
+    socket.once('data', (first: Buffer) => {
       socket.pause();
-      socket.write(frame('welcome'));
+      // A bulk connection begins with a join frame, which gets no reply.
+      if (first.includes('"protocol"')) socket.write(frame('welcome', Buffer.from('token')));
     });
   });
   await listenLocally(server, port);
@@ -360,7 +361,7 @@ test('a connection to an unresponsive peer is closed and redialed', async (t) =>
   await until('the connection times out', () =>
     a.events.some((line) => /disconnected b: no answer for [0-9]+ ms/.test(line)),
   );
-  await until('a redials', () => unresponsive.sockets.length > 1);
+  await until('a redials', () => unresponsive.sockets.length > 2);
 });
 
 test('an idle peer connection stays open', async (t) => {

@@ -1,6 +1,6 @@
 /**
  * Translates system and OpenSSL errors into readable reasons for a connection failure. In these messages, "the caller"
- * is the side that dialed. Released versions match several of them as text: see src/store/server/net/failure-codes.ts.
+ * is the side that dialed. Peers classify rejections by their text: see src/store/server/net/failure-codes.ts.
  */
 
 import type { Socket } from 'node:net';

@@ -12,12 +12,11 @@
  * pongs while data arrives. To reject the dialer, it sends `refused` with the reason.
  *
  * The body of `welcome` is a token. The dialer opens a second connection, the bulk lane, and sends `join` with that
- * token, followed by messages and pings. Nodes before 0.4.0 send an empty welcome and empty pongs, so they get no
- * second connection. They ignore the bodies of both frames.
+ * token, followed by messages and pings.
  *
  * If the hello includes an identity handshake (see gate.ts), the listener sends its own in a `greeting` frame before
- * `welcome` or `refused`, and both sides resend theirs after changes. Version 0.2.0 does not know this frame, and is
- * never sent it. A dialer that has received a token sends updates as `change` frames: see handshake-deltas.ts.
+ * `welcome` or `refused`, and both sides resend theirs after changes. A dialer that has received `welcome` sends
+ * updates as `change` frames: see handshake-deltas.ts.
  *
  * For member discovery, a node sends `question` instead of `hello`. It receives `answer`, and the connection is closed.
  */
@@ -104,9 +103,9 @@ export function pongFrame({ receivedBytes, isSlow }: Pong): Uint8Array {
   return frame('pong', body);
 }
 
-/** Parses the body of a pong frame. Returns null for an empty body, which nodes before 0.4.0 send. */
-export function parsePong(body: Uint8Array): Pong | null {
-  if (body.length <= countBytes) return null;
+/** Parses the body of a pong frame. @throws FrameError when it is truncated */
+export function parsePong(body: Uint8Array): Pong {
+  if (body.length <= countBytes) throw new FrameError('truncated pong frame');
   const receivedBytes = Number(Buffer.from(body).readBigUInt64BE());
   return { receivedBytes, isSlow: body[countBytes] === 1 };
 }

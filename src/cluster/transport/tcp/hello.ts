@@ -11,6 +11,7 @@ import {
   zoneHint,
 } from '../../../common/socket-address.ts';
 import { connectWithoutRejecting } from '../../../common/tls-connect.ts';
+import { upgradeAdvice } from '../../../common/too-old.ts';
 import { dialOptions } from './dial-options.ts';
 import type { TcpNetworkOptions } from './options.ts';
 
@@ -39,7 +40,7 @@ export interface Hello {
   readonly isDurable: boolean;
   /** See `TcpNetworkOptions`. */
   readonly about?: string | undefined;
-  /** The dialer's identity handshake: see `Gate`. Versions before 0.3.0 do not support this field. */
+  /** The dialer's identity handshake: see `Gate`. A node without a data directory sends none. */
   readonly credentials?: string | undefined;
 }
 
@@ -100,7 +101,10 @@ export function parseHello(body: Uint8Array): Hello {
   const { oldestVersion: oldest = version } = names;
   if (!(version >= oldestVersion && oldest <= protocolVersion)) {
     const other = sanitizeForLog(JSON.stringify(version));
-    throw new Error(`the caller speaks version ${other}, and this node ${protocolVersion}`);
+    const advice = version < oldestVersion ? `: ${upgradeAdvice}` : '';
+    throw new Error(
+      `the caller speaks version ${other}, and this node ${protocolVersion}${advice}`,
+    );
   }
   const { cluster, from, to, life, about = '', credentials = '' } = names;
   for (const name of [cluster, from, to, life]) {

@@ -1,6 +1,6 @@
 /**
  * The link from this node to one peer, with one connection per lane. The handshake runs on the main lane. The bulk lane
- * joins afterwards, if the peer supports it. If either connection closes, both are reopened, until the node stops.
+ * joins afterwards. If either connection closes, both are reopened, until the node stops.
  *
  * Each message is written once, to a connection that is open at that time. If that connection
  * fails, the message is lost, and is never written to the next one. So no message arrives twice.
@@ -11,6 +11,7 @@
  */
 
 import { messageOf } from '../../../common/message-of.ts';
+import { tooOldError } from '../../../common/too-old.ts';
 import { nextFraction, type Random } from '../../../raft/index.ts';
 import type { Cancel, Clock } from '../../../replica/index.ts';
 import type { Checkpoint, Gate } from '../gate.ts';
@@ -72,7 +73,7 @@ export interface OutgoingLinkOptions {
 export class OutgoingLink {
   readonly #options: OutgoingLinkOptions;
   #main: OutgoingLane | null = null;
-  /** Null until the peer has accepted the main lane, or if it does not support a bulk lane. */
+  /** Null until the peer has accepted the main lane. */
   #bulk: OutgoingLane | null = null;
   /** The identity check of the current connection; undefined without a gate. */
   #checkpoint: Checkpoint | undefined;
@@ -259,9 +260,7 @@ export class OutgoingLink {
     const { observer, to, meter, onAlive, onMeasured } = this.#options;
     const isMain = lane === this.#main;
     if (kind === 'pong') {
-      const pong = parsePong(body);
-      if (pong === null) return;
-      if (meter.recordPong(isMain ? 'main' : 'bulk', pong)) onAlive();
+      if (meter.recordPong(isMain ? 'main' : 'bulk', parsePong(body))) onAlive();
       else onMeasured();
     } else if (kind === 'greeting' && isMain) {
       this.#hasPeerHandshake = true;
@@ -277,9 +276,14 @@ export class OutgoingLink {
     } else throw new Error(`unexpected ${kind} frame on an outbound connection`);
   }
 
-  /** @param token identifies the bulk connection to the peer; empty if the peer supports no bulk connection */
+  /**
+   * @param token identifies the bulk connection to the peer
+   * @throws Error when this node refuses the dialed node
+   */
   #onAccepted(main: OutgoingLane, token: string): void {
     const { clock, observer, to, meter } = this.#options;
+    // Only versions before 0.4.0 send no token.
+    if (token === '') this.#refuse(tooOldError('the peer'));
     if (!this.#hasPeerHandshake) this.#checkHandshake(null);
     this.#isAccepted = true;
     this.#isPadded = false;
@@ -287,10 +291,8 @@ export class OutgoingLink {
     this.#helloTimeoutMs = helloTimeoutMs;
     meter.recordRoundTrip(clock.now() - this.#helloAtMs);
     this.#options.onMeasured();
-    if (token !== '') {
-      this.#join(token);
-      main.ping(clock.now());
-    }
+    this.#join(token);
+    main.ping(clock.now());
     this.#cancelTimer();
     this.#cancelTimer = clock.every(pingIntervalMs, () => this.#keepAlive(main));
     observer.onConnected?.(to);
@@ -299,18 +301,23 @@ export class OutgoingLink {
 
   /** @throws Error when the gate refuses the dialed node */
   #checkHandshake(handshake: string | null): void {
-    const { observer, to, address } = this.#options;
     try {
       this.#checkpoint?.hear(handshake);
     } catch (error) {
-      const { host, port } = address();
-      this.#retryMs = maxRetryMs;
-      observer.onTurnedAway?.(
-        to,
-        `${sanitizeForLog(messageOf(error))} (dialed at ${host} port ${port})`,
-      );
-      throw error;
+      this.#refuse(error);
     }
+  }
+
+  /** Reports why this node refuses the dialed node, and throws the error, which ends the connection. */
+  #refuse(error: unknown): never {
+    const { observer, to, address } = this.#options;
+    const { host, port } = address();
+    this.#retryMs = maxRetryMs;
+    observer.onTurnedAway?.(
+      to,
+      `${sanitizeForLog(messageOf(error))} (dialed at ${host} port ${port})`,
+    );
+    throw error;
   }
 
   /**

@@ -1,8 +1,8 @@
 /**
  * Accepts inbound connections, and delivers messages from known peers only.
  *
- * Rejection messages are sent to the dialing node (the "caller"), and released versions classify them by their wording.
- * Do not change the phrases that src/store/server/net/failure-codes.ts matches.
+ * Rejection messages are sent to the dialing node (the "caller"), which classifies them by their text, so they are part
+ * of the peer protocol: see src/store/server/net/failure-codes.ts.
  */
 
 import { randomBytes } from 'node:crypto';

@@ -1,9 +1,9 @@
 /**
  * Classifies connection failures.
  *
- * A rejection is only a string: the peer protocol and a `Verifier` carry nothing else. Released versions send and parse
- * the same strings, so they must not change. Each pattern is anchored at the start, so that a name inside a message
- * cannot cause a false match.
+ * A rejection is only a string: the peer protocol and a `Verifier` carry nothing else. Peers that run 0.7.0 send and
+ * match the same strings, so the matched phrases are part of the peer protocol. Each pattern is anchored at the start,
+ * so that a name inside a message cannot cause a false match.
  */
 
 import { ConnectionError, type ConnectionErrorCode } from '../../../cluster/transport/index.ts';
@@ -70,7 +70,7 @@ const rejectionPatterns: readonly (readonly [ConnectionFailureCode, RegExp])[] =
   ['otherRestore', /^this is the cluster ".* restored as /],
   ['otherCluster', /^this is the cluster "/],
   ['otherNode', /^this is node /],
-  ['version', /^the caller speaks version |^this member's version \(/],
+  ['version', /^the (?:caller|peer) speaks version |^this member's version \(/],
   ['twin', /^another process goes by the name /],
   ['otherHistory', /^another directory has taken |^the cluster \S+ knows another directory as /],
   ['otherHistory', /^.+ belongs to the cluster \S+, and |^.+ have different histories, because /],

@@ -1,4 +1,4 @@
-/** Verifies the certificate of a client or peer. Released peers parse these messages: see net/failure-codes.ts. */
+/** Verifies the certificate of a client or peer. Peers classify these messages by text: see net/failure-codes.ts. */
 
 import type { Verifier } from '../../../cluster/transport/index.ts';
 import { remoteHostOf } from '../../../common/socket-address.ts';

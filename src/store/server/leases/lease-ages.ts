@@ -7,7 +7,6 @@
  * extends the lease by `longLeaseMs`. When uncertain, a member underestimates the age:
  *
  * - Ages reset to 0 at startup and after a snapshot from the leader. The member then asks the leader: see `learn`.
- * - Ages reset to 0 after the term of a leader whose older version does not log renewals.
  * - Time without a leader does not count, because clients cannot renew.
  *
  * etcd's checkpoints do the reverse: they write the remaining time of each long lease to the log, every five minutes.
@@ -22,12 +21,8 @@ export class LeaseAges {
   readonly leases: LeaseReader;
   readonly #thresholds: Thresholds;
   #elapsedMs = 0;
-  /** When each lease was granted or last renewed, on the time scale of `#elapsedMs`. */
+  /** When each lease was granted or last renewed, on the time scale of `#elapsedMs`. A missing lease counts as 0. */
   readonly #renewedMs = new Map<Lease, number>();
-  /** The renewal time assumed for leases that are not in `#renewedMs`. */
-  #defaultRenewedMs = 0;
-  /** The newest term whose leader is known to write renewals to the log. */
-  #loggedTerm: number | null = null;
   /** The leases whose age should be fetched from the leader. Null until `unknownAges` is first read. */
   #unknownAges: Set<Lease> | null = null;
 
@@ -46,7 +41,7 @@ export class LeaseAges {
 
   /** The remaining TTL that a new leader must assign to a lease, in milliseconds. */
   remainingMs(lease: Lease): number {
-    const ageMs = this.#elapsedMs - (this.#renewedMs.get(lease) ?? this.#defaultRenewedMs);
+    const ageMs = this.#elapsedMs - (this.#renewedMs.get(lease) ?? 0);
     const ttlMs = 1000 * lease.ttl;
     return Math.min(ttlMs, Math.max(0, ttlMs - ageMs) + this.#thresholds.longLeaseMs);
   }
@@ -64,13 +59,7 @@ export class LeaseAges {
   }
 
   /** Updates the lease ages before the state machine applies a lease expiry command. */
-  observeExpiry({ term, renewed, logsRenewals }: LeaseExpiry): void {
-    if (term > this.leases.term && this.#loggedTerm !== this.leases.term) {
-      this.#renewedMs.clear();
-      this.#unknownAges?.clear();
-      this.#defaultRenewedMs = this.#elapsedMs;
-    }
-    if (logsRenewals && term >= this.leases.term) this.#loggedTerm = term;
+  observeExpiry({ renewed }: LeaseExpiry): void {
     for (const id of renewed) {
       const lease = this.leases.get(id);
       if (lease !== undefined) this.restart(lease);
@@ -88,14 +77,12 @@ export class LeaseAges {
    * asked.
    *
    * @param seconds the time that the lease has left, rounded down; -1 if it has ended
-   * @param loggedTerm the leader's term; 0 if it does not write renewals to the log
    */
-  learn(lease: Lease, seconds: number, loggedTerm: number): void {
-    if (!this.#unknownAges?.delete(lease) || seconds < 0 || loggedTerm === 0) return;
+  learn(lease: Lease, seconds: number): void {
+    if (!this.#unknownAges?.delete(lease) || seconds < 0) return;
     this.#thresholds.onMode?.('a member learns the age of a lease');
-    if (loggedTerm === this.leases.term) this.#loggedTerm = loggedTerm;
     const renewedMs = this.#elapsedMs - 1000 * (lease.ttl - seconds - 1);
-    const localRenewedMs = this.#renewedMs.get(lease) ?? this.#defaultRenewedMs;
+    const localRenewedMs = this.#renewedMs.get(lease) ?? 0;
     this.#renewedMs.set(lease, Math.min(renewedMs, localRenewedMs));
   }
 }

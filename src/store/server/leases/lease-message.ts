@@ -11,11 +11,11 @@ export interface LeaseMessage {
   readonly ids: readonly bigint[];
   /** The remaining TTL of each lease in `ids`, in seconds. */
   readonly times: readonly number[];
-  /** The sender's term. Earlier versions send none, or only in responses: see `LeaseAges.learn`. */
+  /** The sender's term. */
   readonly term: number;
-  /** The granted TTL of each lease, in seconds. Empty in renewal responses, and in responses from older versions. */
+  /** The granted TTL of each lease, in seconds. Empty in renewal responses. */
   readonly ttls: readonly number[];
-  /** In a response, the revision of the state that the leader has read. Versions before 0.5.0 send none. */
+  /** In a response, the revision of the state that the leader has read. */
   readonly revision: number;
 }
 

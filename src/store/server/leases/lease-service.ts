@@ -91,7 +91,7 @@ export function leaseService(
       };
       const read = ({ seconds, ttl, revision }: LeaseTime): void => {
         // Avoid a local read if the leader's response has all requested fields, because this member may be far behind.
-        if (ttl !== undefined && (!keys || seconds < 0)) {
+        if (!keys || seconds < 0) {
           return attempt(call, () => reply(seconds, { ttl, keys: new Set() }, revision));
         }
         member.query((machine) => {

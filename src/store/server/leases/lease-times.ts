@@ -18,9 +18,8 @@ export interface LeaseTimesOptions extends LeaseResponderOptions {
 export interface LeaseTime {
   /** The lease's remaining TTL: see `LeaseClock.renew` and `LeaseClock.remaining`. */
   readonly seconds: number;
-  readonly term: number;
-  /** The granted TTL, if the leader has sent it. */
-  readonly ttl: number | undefined;
+  /** The granted TTL; 0 in the response to a renewal. */
+  readonly ttl: number;
   /** The leader's revision when it read the lease. */
   readonly revision: number;
 }
@@ -82,9 +81,9 @@ export class LeaseTimes {
     const { ages } = leaseClock;
     const end = (): void => void this.#pendingAgeRequests--;
     for (const lease of ages.unknownAges) {
-      const learn = ({ seconds, term }: LeaseTime): void => {
+      const learn = ({ seconds }: LeaseTime): void => {
         end();
-        ages.learn(lease, seconds, term);
+        ages.learn(lease, seconds);
       };
       this.ask(false, lease.id, learn, end);
       if (++this.#pendingAgeRequests === member.thresholds.askedLeases) return;
@@ -135,9 +134,6 @@ export class LeaseTimes {
     const ids = requests.map(({ id }) => id);
     const number = this.#nextNumber++;
     const untilMs = clock.now() + member.timeoutMs;
-    // Use the local revision if the leader's response has none. As in etcd, a lease that is reported as alive had not
-    // expired at the revision in the response.
-    const { revision: localRevision } = member;
     let last = { term: 0, resendAtMs: 0 };
     const poll = (): void => {
       const { leader, currentTerm: term } = member.replica.status();
@@ -160,16 +156,10 @@ export class LeaseTimes {
     };
     this.#responseHandlers.set(number, ({ times, ttls, term, revision }) => {
       // A deposed leader may answer after a long stall.
-      if (term !== 0 && term < member.raftTerm) return;
+      if (term < member.raftTerm) return;
       end();
-      for (const [at, { answer }] of requests.entries()) {
-        answer({
-          seconds: times[at] ?? 0,
-          term,
-          ttl: ttls[at],
-          revision: revision || localRevision,
-        });
-      }
+      for (const [at, { answer }] of requests.entries())
+        answer({ seconds: times[at] ?? 0, ttl: ttls[at] ?? 0, revision });
     });
     poll();
   }

@@ -7,15 +7,14 @@ import { MessageType } from '../../rpc/protobuf/message-type.ts';
  * Proposed by the leader of `term` to expire leases. With no IDs, it announces that this leader now tracks lease
  * deadlines.
  *
- * The last two fields are for leases/lease-ages.ts. They do not affect the replicated state, so older versions can
- * safely ignore them, and they need no feature level.
+ * The last two fields are for leases/lease-ages.ts, and do not affect the replicated state.
  */
 export interface LeaseExpiry {
   readonly term: number;
   readonly ids: readonly bigint[];
   /** Long leases that clients are renewing. */
   readonly renewed: readonly bigint[];
-  /** Whether this leader writes renewals of long leases to the log. */
+  /** Always set. Without it, a member that runs 0.7.0 resets all lease ages when this leader's term ends. */
   readonly logsRenewals: boolean;
 }
 

@@ -32,8 +32,6 @@ class Cluster {
   readonly #members = new Map<string, RunningMember>();
   #term = 0;
   #leader: string | null = null;
-  /** Whether the leader emulates an older version, which writes no renewals to the log. */
-  #isEarlierVersion = false;
   commandCount = 0;
 
   constructor() {
@@ -76,13 +74,7 @@ class Cluster {
       query,
     } as unknown as Member;
     const sendToPeer = (to: string, bytes: Uint8Array): void => {
-      // Emulate an older version, which sends no term: in protobuf, the last value of field 6 wins.
-      const isResponse = node === this.#leader;
-      const sent =
-        this.#isEarlierVersion && isResponse
-          ? Buffer.concat([bytes, Uint8Array.of(6 * 8, 0)])
-          : bytes;
-      this.#members.get(to)?.times.receive(node, sent);
+      this.#members.get(to)?.times.receive(node, bytes);
     };
     const times = new LeaseTimes({ member, leaseClock, clock, sendToPeer, firstNumber: 1 });
     this.#members.set(node, { keyspace, timers: clock, leaseClock, times });
@@ -90,11 +82,8 @@ class Cluster {
 
   #apply(expiry: LeaseExpiry): boolean {
     this.commandCount++;
-    const written = this.#isEarlierVersion
-      ? { ...expiry, renewed: [], logsRenewals: false }
-      : expiry;
     for (const { keyspace, leaseClock } of this.#members.values()) {
-      leaseClock.ages.observeExpiry(written);
+      leaseClock.ages.observeExpiry(expiry);
       const ending = expiry.ids.flatMap((id) => keyspace.leases.get(id) ?? []);
       runSync(keyspace.expire(expiry.term, expiry.ids));
       for (const lease of ending) leaseClock.ended(lease);
@@ -102,8 +91,8 @@ class Cluster {
     return true;
   }
 
-  async elect(leader: string | null, isEarlierVersion = false): Promise<void> {
-    [this.#leader, this.#isEarlierVersion] = [leader, isEarlierVersion];
+  async elect(leader: string | null): Promise<void> {
+    this.#leader = leader;
     this.#term++;
     for (const [name, { leaseClock }] of this.#members)
       leaseClock.lead(name === leader ? this.#term : null);
@@ -185,34 +174,31 @@ test('renewals of short leases are not written to the log, and those of long one
   assert.equal(cluster.commandCount, 2);
 });
 
-integrationTest(
-  'no lease expires early, despite elections, restarts and leaders that run an earlier version',
-  async () => {
-    for (let seed = 1; seed <= 5; seed++) {
-      const random = createRandom(seed);
-      const randomBelow = (below: number): number => nextInteger(random, 0, below);
-      const cluster = new Cluster();
-      await cluster.elect('a');
-      const promised = new Map<bigint, number>();
-      for (let step = 1; step < 150; step++) {
-        const [kind, name = ''] = [randomBelow(30), names[randomBelow(3)]];
-        if (kind === 0) cluster.restart(name);
-        if (kind < 3) await cluster.elect(names[randomBelow(3)] ?? null, randomBelow(4) === 0);
-        const ttl = 50 + randomBelow(200);
-        cluster.grant(BigInt(step), ttl);
-        promised.set(BigInt(step), cluster.nowMs + 1000 * ttl);
-        for (const id of promised.keys()) {
-          const renewed = randomBelow(15) === 0 ? await cluster.renew(id) : 0;
-          if (renewed > 0) promised.set(id, cluster.nowMs + 1000 * renewed);
-        }
-        await cluster.advanceSeconds(randomBelow(20));
-        for (const [id, untilMs] of promised) {
-          if (cluster.has(id)) continue;
-          assert.ok(cluster.nowMs >= untilMs, `seed ${seed}: lease ${id} expired early`);
-          promised.delete(id);
-        }
+integrationTest('no lease expires early, despite elections and restarts', async () => {
+  for (let seed = 1; seed <= 5; seed++) {
+    const random = createRandom(seed);
+    const randomBelow = (below: number): number => nextInteger(random, 0, below);
+    const cluster = new Cluster();
+    await cluster.elect('a');
+    const promised = new Map<bigint, number>();
+    for (let step = 1; step < 150; step++) {
+      const [kind, name = ''] = [randomBelow(30), names[randomBelow(3)]];
+      if (kind === 0) cluster.restart(name);
+      if (kind < 3) await cluster.elect(names[randomBelow(3)] ?? null);
+      const ttl = 50 + randomBelow(200);
+      cluster.grant(BigInt(step), ttl);
+      promised.set(BigInt(step), cluster.nowMs + 1000 * ttl);
+      for (const id of promised.keys()) {
+        const renewed = randomBelow(15) === 0 ? await cluster.renew(id) : 0;
+        if (renewed > 0) promised.set(id, cluster.nowMs + 1000 * renewed);
       }
-      assert.ok(promised.size < 120, `seed ${seed}: too few leases expired`);
+      await cluster.advanceSeconds(randomBelow(20));
+      for (const [id, untilMs] of promised) {
+        if (cluster.has(id)) continue;
+        assert.ok(cluster.nowMs >= untilMs, `seed ${seed}: lease ${id} expired early`);
+        promised.delete(id);
+      }
     }
-  },
-);
+    assert.ok(promised.size < 120, `seed ${seed}: too few leases expired`);
+  }
+});

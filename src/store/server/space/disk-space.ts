@@ -307,7 +307,6 @@ export class DiskSpace implements VolumeOwner {
       deletionBytes: minAvailable('deletions'),
       copyBytes,
       reserveBytes: Math.floor(volumes.data.decision.marginBytes),
-      databaseBytes,
       isFreeing,
       tableBytes: isBehind ? Math.floor(intake.availableBytesFor('tables')) : undefined,
       appliedIndex: member.replica.status().appliedIndex,

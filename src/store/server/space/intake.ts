@@ -70,7 +70,7 @@ export class Intake {
 
   /** Whether there is enough disk space to accept this Raft message: see `ReplicaOptions`. */
   hasSpaceFor(message: ReplicaMessage<Uint8Array, Uint8Array>): boolean {
-    // Members running 0.3.0 or older forward commands without checking for space first.
+    // The sender has admitted the command on the basis of this member's last report, which may be outdated.
     if (message.kind === 'forwardRequest') return this.#fits('entries', costOf(message.command));
     if (message.kind === 'snapshotRequest')
       return this.#admit('tables', this.#remainingSnapshotBytes(message));

@@ -11,10 +11,7 @@ import type { Member } from '../member/member.ts';
 import { successorBytes } from './pressure.ts';
 import type { SizeEstimate } from './size-estimate.ts';
 
-/**
- * A member's free space report, sent as JSON. Version 0.4.0 knows all fields except `tableBytes` and `appliedIndex`.
- * Sizes are in bytes.
- */
+/** A member's free space report, sent as JSON. Sizes are in bytes. */
 export interface SpaceReport {
   /** The space available for puts; `deletionBytes` is the same for deletions. Negative if there is a shortfall. */
   readonly putBytes: number;
@@ -23,14 +20,12 @@ export interface SpaceReport {
   readonly copyBytes: number;
   /** The member's disk space safety margin: see `Decision.marginBytes`. */
   readonly reserveBytes: number;
-  /** The database size. Only version 0.4.0 reads this field. */
-  readonly databaseBytes: number;
   /** Whether space may become free soon. */
   readonly isFreeing: boolean;
   /** The space available for the leader's tables. Sent only by a member that lags for lack of space. */
   readonly tableBytes?: number | undefined;
-  /** The report does not include the keys that later entries copy to the history. Absent up to version 0.6.0. */
-  readonly appliedIndex?: number;
+  /** The report does not include the keys that later entries copy to the history. */
+  readonly appliedIndex: number;
 }
 
 /**
@@ -179,10 +174,7 @@ export class SpaceReports {
   }
 }
 
-/**
- * Parses a free space report. Returns null if it withdraws the previous one, and undefined for the other messages that
- * version 0.4.0 sends.
- */
+/** Parses a free space report. Returns null if it withdraws the previous one, and undefined if it is malformed. */
 export function parseReport(bytes: Uint8Array): SpaceReport | null | undefined {
   try {
     const report: SpaceReport | null = JSON.parse(Buffer.from(bytes).toString() || 'null');

@@ -12,8 +12,8 @@ const reportOf = (putBytes: number) => ({
   deletionBytes: putBytes + 50,
   copyBytes: 20,
   reserveBytes: 100,
-  databaseBytes: 0,
   isFreeing: false,
+  appliedIndex: 9,
 });
 
 /** Member a's view of the free disk space of voters a, b and c. Voters missing from `freeBytesByNode` have plenty. */
@@ -78,9 +78,9 @@ test('a leader transfers leadership only to voters with much more disk space, an
   assert.deepEqual([reports.successors, put()], [[], verdicts.pass]);
 });
 
-test('disk space messages from 0.4.0 are parsed or ignored', () => {
+test('a free space report is parsed, and a malformed one is ignored', () => {
   const report =
-    '{"putBytes":1,"deletionBytes":51,"copyBytes":20,"reserveBytes":100,"databaseBytes":0,"isFreeing":false}';
+    '{"putBytes":1,"deletionBytes":51,"copyBytes":20,"reserveBytes":100,"isFreeing":false,"appliedIndex":9}';
   const parsed = [report, '', '4000', 'room 7', '{}'].map((text) => parseReport(Buffer.from(text)));
   assert.deepEqual(parsed, [reportOf(1), null, undefined, undefined, undefined]);
 });

@@ -99,7 +99,7 @@ export interface KnownMember {
   readonly isConnected: boolean;
   /** The member's raftwright version. Empty if it has not connected to the reporting member. */
   readonly version: string;
-  /** The feature level that the member's version supports. */
+  /** The feature level that the member's version supports. The doctor of 0.7.0 expects no report if it is missing. */
   readonly level: number;
   /**
    * Whether this member responds to the leader's replication messages. Like `matchIndex`, this field is only set if the
@@ -236,10 +236,7 @@ export interface Report {
   /** All members, including the reporting one. */
   readonly members: readonly KnownMember[];
   readonly problems: readonly ReportedProblem[];
-  /**
-   * The measurements of the links to connected peers. A member that runs version 0.3.0 reports no links, and drops this
-   * field from the reports of other members.
-   */
+  /** The measurements of the links to connected peers. */
   readonly links: readonly Link[];
 }
 

@@ -39,7 +39,7 @@ export interface CollectedReports {
   readonly foreignEndpoints: readonly string[];
 }
 
-/** The status and member list from a server that does not implement the doctor RPC (raftwright 0.2.0, or etcd). */
+/** The status and member list from a server that does not implement the doctor RPC, such as etcd. */
 interface BasicStatus {
   readonly status: StatusResponse;
   readonly members: readonly Member[];

@@ -2,23 +2,12 @@
 
 import { majority } from '../../../raft/index.ts';
 import type { KnownMember, MemberHealth, Report } from '../../api/doctor.ts';
-import { actualVersion } from '../config/version.ts';
-
-/** The feature level of the first version that sends health reports for the doctor command. */
-const reportingLevel = 4;
-
-/** Whether a member's version is too old to send health reports. */
-export const predatesReports = ({
-  version,
-  level,
-}: Pick<KnownMember, 'version' | 'level'>): boolean => version !== '' && level < reportingLevel;
 
 /** The merged information about one member. */
 export interface MemberView extends MemberHealth {
   /** This member as listed in the report of the leader, or else of the most up-to-date member. */
   readonly known: KnownMember;
   readonly report: Report | undefined;
-  readonly predatesReports: boolean;
   /** The corruption that the member reports, or last reported to another member. Empty if there is none. */
   readonly corruption: string;
   /** Whether any other member has an open connection to this one. */
@@ -53,10 +42,7 @@ export function clusterViewOf(reports: readonly Report[]): ClusterView {
       b.appliedIndex > a.appliedIndex ? b : a,
     );
   const sources = { reports, primaryReport, leaderReport, leaderNode };
-  const members = withLevels(
-    primaryReport.members.map((known) => memberViewOf(known, sources)),
-    reports,
-  );
+  const members = primaryReport.members.map((known) => memberViewOf(known, sources));
   members.sort((a, b) => a.name.localeCompare(b.name, 'en', { numeric: true }));
   const leader = members.find(({ known }) => known.node === leaderNode);
   const voters = members.filter(({ known }) => known.isVoter);
@@ -112,10 +98,9 @@ function memberViewOf(
   const [versionInfo = known] = views.filter(({ version }) => version !== '');
   const isLeader = node === leaderNode;
   const isConnected = views.some((view) => view.isConnected);
-  // An open connection is weak evidence that a member is up, because it stays open for a few seconds after the member
-  // is paused. Rely on it only for versions that cannot send a report.
-  const isSeenAlive = leaderReport ? isFollowing : predatesReports(versionInfo) && isConnected;
-  const isUp = report !== undefined || isLeader || isSeenAlive;
+  // An open connection does not show that a member is up, because it stays open for a few seconds after the member is
+  // paused.
+  const isUp = report !== undefined || isLeader || isFollowing;
   const follows = isFollowing || (leaderNode !== undefined && report?.leader === leaderNode);
   const index = report?.appliedIndex ?? (isFollowing ? matchIndex : undefined);
   const isLogBehind = isFollowing && matchIndex < primaryReport.earlierCommitIndex;
@@ -127,7 +112,7 @@ function memberViewOf(
     clientURLs: listed?.clientURLs ?? [],
     state: isUp ? 'up' : listed?.name === '' ? 'not started' : 'unreachable',
     role: isLeader ? 'leader' : !isVoter ? 'learner' : follows ? 'follower' : 'voter',
-    version: actualVersion(versionInfo),
+    version: versionInfo.version,
     lag:
       index === undefined
         ? -1
@@ -138,7 +123,6 @@ function memberViewOf(
     report,
     isConnected,
     corruption: (report ? views[0] : views.find(({ damage }) => damage))?.damage ?? '',
-    predatesReports: predatesReports(versionInfo),
     isLagging: isLogBehind || (index !== undefined && index < primaryReport.earlierCommitIndex),
     isWorking: leaderReport
       ? isLeader || (isFollowing && !isLogBehind)
@@ -153,17 +137,3 @@ const viewsOf = (node: string, reports: readonly Report[]): KnownMember[] =>
   reports
     .toSorted((a, b) => Number(b.node === node) - Number(a.node === node))
     .flatMap(({ members }) => members.filter((candidate) => candidate.node === node));
-
-/** Appends the feature level to a member's version if another member has the same version but a different level. */
-function withLevels(members: readonly MemberView[], reports: readonly Report[]): MemberView[] {
-  const levelOf = ({ known }: MemberView): number | undefined =>
-    viewsOf(known.node, reports).find(({ version }) => version !== '')?.level;
-  return members.map((candidate) => {
-    const isAmbiguous = members.some(
-      (other) => other.version === candidate.version && levelOf(other) !== levelOf(candidate),
-    );
-    return isAmbiguous
-      ? { ...candidate, version: `${candidate.version} (level ${levelOf(candidate)})` }
-      : candidate;
-  });
-}

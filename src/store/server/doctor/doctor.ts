@@ -11,7 +11,6 @@ import { int, message } from '../../rpc/protobuf/fields.ts';
 import { MessageType } from '../../rpc/protobuf/message-type.ts';
 import type { Member } from '../member/member.ts';
 import { attempt, type Methods, unary } from '../net/unary.ts';
-import { predatesReports } from './cluster-view.ts';
 import { diagnose } from './diagnose.ts';
 import type { Reporter } from './reporter.ts';
 
@@ -109,7 +108,7 @@ export class Doctor {
     reports.set(added.node, added);
     const expected = [...reports.values()]
       .flatMap(({ members }) => members)
-      .filter((known) => known.isConnected && !predatesReports(known));
+      .filter(({ isConnected }) => isConnected);
     if (expected.every(({ node }) => reports.has(node))) this.#end(round);
   }
 

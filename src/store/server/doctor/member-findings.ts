@@ -167,7 +167,7 @@ export function progressFindings(cluster: ClusterView, takeProblems: TakeProblem
     const logged = problems.length > 0 && reasonsOf(problems);
     // If the member has a broken link, `linkFindings` already reports the cause.
     const isExplained = unlinked.has(member);
-    if (report === undefined && !member.predatesReports && !isExplained) {
+    if (report === undefined && !isExplained) {
       return {
         what: `${name} is running, but its report has not arrived`,
         cause:
@@ -269,17 +269,14 @@ export function membershipChangeFindings({ members, leader, voters }: ClusterVie
 export function versionFindings({ members }: ClusterView): Finding[] {
   const running = members.filter(({ state, version }) => state === 'up' && version !== '');
   const groups = groupBy(running, ({ version }) => version);
-  const oldMembers = running.filter(({ predatesReports }) => predatesReports);
-  const unchecked = `. The disks, links and certificates of ${namesOf(oldMembers)} cannot be checked`;
   const brief = members.filter(({ report }) => report?.isBrief);
   if (groups.length < 2 && brief.length > 0) {
     return [
       {
         severity: 'note',
         what: `${namesWithVerb(brief, 'is', 'are')} only partly checked`,
-        cause:
-          'etcd and raftwright 0.2.0 do not report on links, disks, certificates and the history',
-        remedy: 'run raftwright 0.3.0 or newer on all members',
+        cause: 'etcd does not report on links, disks, certificates and the history',
+        remedy: 'check these in the metrics and the log of etcd',
       },
     ];
   }
@@ -291,7 +288,7 @@ export function versionFindings({ members }: ClusterView): Finding[] {
     {
       severity: 'attention',
       what: 'The members run different versions',
-      cause: `${versions.join('; ')}${oldMembers.length > 0 ? unchecked : ''}`,
+      cause: versions.join('; '),
       remedy: 'finish the upgrade, one member at a time: see "Upgrade" in docs/store/deploy.md',
     },
   ];

@@ -4,7 +4,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { Report, ReportedProblem } from '../../../../src/store/api/doctor.ts';
 import { diagnose } from '../../../../src/store/server/doctor/diagnose.ts';
-import { listing, olderVersion, reportOf, threeReports, unreachable } from './reports.ts';
+import { listing, reportOf, threeReports, unreachable } from './reports.ts';
 
 /** Summarizes a diagnosis: its verdict, how many voters may still fail, and the title of each finding. */
 function outline(reports: readonly Report[]): unknown[] {
@@ -224,27 +224,11 @@ test('the doctor names a corrupt member and its file, even if that member only s
   ]);
 });
 
-test('the doctor shows older members that send no report as up, including the leader', () => {
-  const reports = [reportOf('n3', { sees: { n1: olderVersion, n2: olderVersion } })];
-  assert.deepEqual(outline(reports), ['attention', 1, 'The members run different versions']);
-});
-
-test('the doctor shows the real version of members that misreport it as 0.1.0', () => {
-  const sees = { n2: { version: '0.1.0', level: 5 }, n3: olderVersion };
-  const { members, findings } = diagnose([reportOf('n1', { sees }), reportOf('n2', { sees })]);
+test('the doctor reports members that run different versions', () => {
+  const { findings } = diagnose(threeReports({ sees: { n3: { version: '0.9.0' } } }));
   assert.deepEqual(
-    members.map(({ version }) => version),
-    ['0.4.0', '0.3.0', '0.2.0'],
-  );
-  assert.match(findings[0]?.cause ?? '', /^n1 runs 0\.4\.0; n2 runs 0\.3\.0; n3 runs 0\.2\.0\./);
-});
-
-test('the doctor shows feature levels if members have the same version but different feature levels', () => {
-  const sameNumber = { version: '0.4.0', level: 6 };
-  const { members } = diagnose([reportOf('n1', { sees: { n2: sameNumber, n3: sameNumber } })]);
-  assert.deepEqual(
-    members.map(({ version }) => version),
-    ['0.4.0 (level 5)', '0.4.0 (level 6)', '0.4.0 (level 6)'],
+    findings.map(({ what, cause }) => [what, cause]),
+    [['The members run different versions', 'n1 and n2 run 0.4.0; n3 runs 0.9.0']],
   );
 });
 

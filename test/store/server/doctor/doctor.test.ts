@@ -7,7 +7,7 @@ import { type Diagnosis, diagnosis, type Report } from '../../../../src/store/ap
 import type { UnaryCall } from '../../../../src/store/rpc/grpc/server.ts';
 import { Doctor, type DoctorOptions } from '../../../../src/store/server/doctor/doctor.ts';
 import { LogDiskMonitor } from '../../../../src/store/server/health/log-disk-monitor.ts';
-import { olderVersion, reportOf, threeReports, unreachable } from './reports.ts';
+import { reportOf, threeReports, unreachable } from './reports.ts';
 
 /** Fake members with these reports. Messages take one millisecond by default. */
 class FakeCluster {
@@ -59,12 +59,10 @@ class FakeCluster {
   }
 }
 
-test('the doctor does not wait for reports from dead members or older versions', async () => {
-  for (const n3 of [unreachable, olderVersion]) {
-    const cluster = new FakeCluster(threeReports({ sees: { n3 } }).slice(0, 2));
-    cluster.callDoctor();
-    assert.deepEqual(await cluster.after(2), [2]);
-  }
+test('the doctor does not wait for reports from dead members', async () => {
+  const cluster = new FakeCluster(threeReports({ sees: { n3: unreachable } }).slice(0, 2));
+  cluster.callDoctor();
+  assert.deepEqual(await cluster.after(2), [2]);
 });
 
 test("a paused member delays the doctor's response by one second", async () => {

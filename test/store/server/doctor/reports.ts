@@ -15,9 +15,6 @@ export interface ReportOverrides extends Partial<Report> {
 /** An unreachable member. */
 export const unreachable: Partial<KnownMember> = { isConnected: false, isFollowing: false };
 
-/** A member of 0.2.0, which reports version 0.1.0. */
-export const olderVersion: Partial<KnownMember> = { version: '0.1.0', level: 2 };
-
 export const listing = (number: number, more = {}): KnownMember['listed'] => ({
   ID: BigInt(number),
   name: `n${number}`,

@@ -337,8 +337,7 @@ function createOperations(
 }
 
 function createMethods(options: ServicesOptions, parts: Parts): Services['methods'] {
-  const { member, flags, host, guard, clock, problems, signedTokens, doctorInputs, drain } =
-    options;
+  const { member, flags, host, guard, clock, problems, signedTokens, drain } = options;
   const { hub, leaseTimes: times, admission, space, garbage, health, tokens } = parts;
   const { machine, thresholds, loop } = member;
   const reads = new ReadScheduler(thresholds, clock, loop);
@@ -367,7 +366,6 @@ function createMethods(options: ServicesOptions, parts: Parts): Services['method
     ...clusterService(member, {
       clock,
       guard,
-      levels: doctorInputs.levels,
       randomBytes: host.randomBytes,
       isStrictReconfig: flags.isStrictReconfig,
       maxLearners: flags.maxLearners,

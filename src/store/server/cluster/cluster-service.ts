@@ -20,7 +20,6 @@ import { commandKinds } from '../machine/commands.ts';
 import type { MemberChange } from '../machine/roster.ts';
 import { type Member, type RequestContext, slowRequestMs } from '../member/member.ts';
 import { type Methods, unary } from '../net/unary.ts';
-import type { Levels } from './levels.ts';
 import { checkAddition, checkRemoval, type Voter } from './reconfiguration.ts';
 
 /** How often to check whether a membership change is complete, in milliseconds. */
@@ -79,7 +78,6 @@ const isIn = (group: readonly string[], node: string): boolean => group.includes
 export interface ClusterServiceOptions extends Pick<Host, 'randomBytes'> {
   readonly clock: Clock;
   readonly guard: Pick<Guard, 'connectedMs'>;
-  readonly levels: Pick<Levels, 'detailsOf'>;
   /** Whether to refuse changes that would leave no working majority. */
   readonly isStrictReconfig: boolean;
   /** The maximum number of unpromoted learners that clients may add. */
@@ -89,15 +87,7 @@ export interface ClusterServiceOptions extends Pick<Host, 'randomBytes'> {
 
 export function clusterService(
   member: Member,
-  {
-    clock,
-    guard,
-    levels,
-    isStrictReconfig,
-    maxLearners,
-    isReady,
-    randomBytes,
-  }: ClusterServiceOptions,
+  { clock, guard, isStrictReconfig, maxLearners, isReady, randomBytes }: ClusterServiceOptions,
 ): Methods {
   const { replica } = member;
   /** The voters that are not being removed, as seen by this member. */
@@ -115,16 +105,11 @@ export function clusterService(
   /**
    * Validates and normalizes peer URLs.
    *
-   * @throws GrpcError unless each is a URL such as http://10.0.0.1:2380 that every member's version can parse
+   * @throws GrpcError unless each is a URL such as http://10.0.0.1:2380
    */
   const validateURLs = (requested: readonly string[]): string[] => {
     const urls = requested.map(normalizeUrl);
     if (urls.length === 0 || !urls.every(isPeerUrl)) throw apiError('invalidURLs');
-    // Versions before 0.5.0 fail at every start if any member's address has an IPv6 zone ID.
-    const lacksZoneSupport = (node: string): boolean =>
-      /^0\.[0-4]\./.test(levels.detailsOf(node)?.version ?? '');
-    const hasZone = urls.some((url) => /^https?:.*%/.test(url));
-    if (hasZone && nodesOf(member).some(lacksZoneSupport)) throw apiError('notCapable');
     return urls;
   };
   /** Replicates a change, and calls `done` when this member has applied it. */

@@ -42,7 +42,7 @@ export interface NodeOptions<Command, Query, Result, Snapshot> {
   readonly isJoining?: boolean;
   /**
    * Lets a node whose directory was wiped or rolled back replace its previous incarnation, and rejoin in the role
-   * that it had. The value decides the role only while a node of an earlier release leads. A
+   * that it had. The value decides the role only while a node that runs 0.7.0 leads. A
    * majority must agree, and the previous incarnation must have stopped responding. Requires a directory and
    * `TcpNetwork`. By default, such a node is excluded until it is removed and added again.
    *

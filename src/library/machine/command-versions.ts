@@ -2,9 +2,9 @@
  * Assigns a state machine version to each command, so that versions never decrease along the log.
  *
  * The leader chooses the final version. It derives the version from its whole log, including the entries that it has
- * not applied yet, so the result does not depend on how far any node has replayed the log. A leader that runs
- * raftwright 0.5.0 assigns no versions, so the proposing node also assigns one, as a lower bound. To know that bound, a
- * restarted node delays its commands until it has caught up.
+ * not applied yet, so the result does not depend on how far any node has replayed the log. The proposing node
+ * also assigns one, as a lower bound. It delays its commands until it has registered its own version in the log, so
+ * that they follow that entry, which in a new cluster also records the initial state.
  */
 
 import {

@@ -105,7 +105,7 @@ export class InitialState {
 
   /**
    * Called when replaying the log has failed. Returns whether to replay it once more, from the machine's own initial
-   * state. Earlier releases replayed from there, so the log may depend on that state: see `requireRecord`.
+   * state. Releases up to 0.6.0 replayed from there, so a stored log may depend on that state: see `requireRecord`.
    */
   retriesWithoutRecord(reason: string): boolean {
     if (!this.#isMigrated || this.#failure !== null) return false;

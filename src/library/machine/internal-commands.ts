@@ -2,8 +2,8 @@
  * Internal commands are log entries in which nodes report on their state machines. They share the log with client
  * commands, so all nodes see them in the same order, including nodes that were down.
  *
- * Released versions stop at an unknown kind of internal command, but ignore a state report for index 0, and unknown
- * fields. So the kinds that they lack are stored as the field `wrapped` of such a report.
+ * A node that runs 0.7.0 stops at an unknown kind of internal command, but ignores a state report for index 0, and
+ * unknown fields. So the kinds that it lacks are stored as the field `wrapped` of such a report.
  */
 
 import { check, count, object } from '../../raft/parsing/fields.ts';

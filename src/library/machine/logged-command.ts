@@ -26,7 +26,7 @@ export const loggedFormat: BinaryFormat<LoggedCommand, LoggedResult> = sessionFo
   result: textBytesFormat,
 });
 
-/** The on-disk format of commands. It writes binary, and also reads the JSON that older versions wrote. */
+/** The on-disk format of commands. It writes binary, and also reads the JSON of old stored logs. */
 export const loggedCommandFormat: CommandFormat<LoggedCommand> = {
   encode: loggedFormat.command.encode,
   decode(bytes) {

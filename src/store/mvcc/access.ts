@@ -41,7 +41,7 @@ export interface Role {
 export interface AccessState {
   readonly isEnabled: boolean;
   readonly revision: number;
-  /** Logins before this auth revision are invalid. Missing in state saved by older versions. */
+  /** Logins before this auth revision are invalid. May be missing in a stored snapshot. */
   readonly loginsFrom?: number;
   readonly users: readonly User[];
   readonly roles: readonly Role[];

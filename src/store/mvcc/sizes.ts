@@ -34,7 +34,7 @@ export class Sizes {
   /** The total memory size of all key-value pairs written since this member started. */
   writtenBytes = 0;
   /**
-   * Whether the database size is known. Snapshots from version 0.3.0 or older do not record it. After loading such a
+   * Whether the database size is known. Snapshots stored by 0.3.0 or older do not record it. After loading such a
    * snapshot, `databaseBytes` is too low until `measure` has finished.
    */
   isMeasured = true;

@@ -1,8 +1,8 @@
 /**
- * A JSON file format with a checksum. Earlier releases can still read and write these files as plain JSON.
+ * A JSON file format with a checksum. The files are valid JSON, and a stored file need not have a checksum.
  *
- * The file begins with `{"checksum":"…",` and a newline, and the checksum covers the rest. An older version or a tool
- * such as jq keeps the field but changes the layout, in which case the checksum is ignored.
+ * The file begins with `{"checksum":"…",` and a newline, and the checksum covers the rest. A tool such as jq keeps
+ * the field but changes the layout, in which case the checksum is ignored.
  */
 
 import { crc32c } from '../../../persistence/integrity/crc32c.ts';

@@ -3,8 +3,7 @@
  *
  * The detector probes with a linearizable read, which needs both a leader and an applied log, and so covers every cause
  * of a stall. A member whose probe is late notifies the others, which then probe too, so a cluster-wide stall is
- * recognized as such. A member that sends no notice is assumed healthy, because it may be across a partition or run an
- * older version.
+ * recognized as such. A member that sends no notice is assumed healthy, because it may be across a partition.
  */
 
 import { hasQuorum, membersOf, type RaftStatus } from '../../../raft/index.ts';

@@ -1,6 +1,6 @@
 /**
- * Reads commands that only earlier versions write. They occur in those versions' logs, and arrive from their members
- * during an upgrade. Each is translated into current commands.
+ * Reads commands that occur only in stored logs: this version does not write them. Each is translated into current
+ * commands.
  */
 
 import { bytes, message, repeated } from '../../rpc/protobuf/fields.ts';

@@ -40,7 +40,7 @@ export interface MemberRenewal {
    */
   readonly isReplaced: boolean;
   /**
-   * The alarm that a client disarms. This field does not affect the replicated state, so older versions may ignore it.
+   * The alarm that a client disarms. This field does not affect the replicated state.
    */
   readonly disarmed?: 'NOSPACE' | 'CORRUPT';
 }

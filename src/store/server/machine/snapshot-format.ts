@@ -13,7 +13,7 @@ import { Writer } from '../../rpc/protobuf/writer.ts';
 import { defaultThresholds, type Thresholds } from '../../tuning/thresholds.ts';
 
 /**
- * The snapshot format names. Releases up to 0.3.0 write `mvcc1` at feature level 0. That format contains all key
+ * The snapshot format names. `mvcc1` occurs only in snapshots that 0.3.0 or older has stored. It contains all key
  * versions and changes inline.
  */
 const formats = ['mvcc1', 'mvcc2'] as const;
@@ -38,7 +38,7 @@ export function snapshotParts(keyspace: Keyspace): Iterable<Uint8Array> {
   const { leases, deferred, bytes, thresholds } = keyspace;
   const size = new Writer();
   size.varint(tags.kept);
-  // Clamp the size at 0: an accounting bug up to 0.3.0 could make it negative, which the snapshot reader cannot decode.
+  // Clamp the size at 0: it can be negative for data that 0.3.0 or older has stored, and a varint cannot encode that.
   size.varint(Math.max(0, bytes));
   return [
     headerOf(keyspace),

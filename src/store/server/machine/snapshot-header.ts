@@ -7,7 +7,7 @@ import { type Publication, Roster, type RosterState } from './roster.ts';
 export interface SnapshotHeader {
   readonly roster: RosterState;
   readonly access?: AccessState;
-  /** The database size, including key history. Releases up to 0.3.0 neither write nor read it: see `Sizes.measure`. */
+  /** The database size, including key history. Missing in snapshots stored by 0.3.0 or older: see `Sizes.measure`. */
   readonly databaseBytes?: number | undefined;
   /** Present only until the first start of a restored cluster. */
   readonly pendingRestore?: PendingRestore | undefined;
@@ -29,7 +29,7 @@ export function decodeSnapshotHeader(
   if (bytes.length < end) return null;
   const found: SnapshotHeader | Publication[] = JSON.parse(bytes.toString('utf8', 4, end));
   if (!Array.isArray(found)) return [found, bytes.subarray(end)];
-  // In older versions, the header is only an array of member names and URLs.
+  // In the oldest stored snapshots, the header is only an array of member names and URLs.
   const roster = new Roster();
   for (const member of found) roster.publish(member);
   return [{ roster: roster.save() }, bytes.subarray(end)];

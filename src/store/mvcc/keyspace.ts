@@ -59,11 +59,6 @@ export class Keyspace {
   readonly versions: Versions;
   readonly thresholds: Thresholds;
   readonly leases: Leases;
-  /**
-   * Whether large values may be stored separately from their keys, and large deletions may be deferred. Version 0.2.0
-   * cannot read snapshots that use either feature.
-   */
-  usesNewFormat = false;
   /** The range deletions that are executed in the background. */
   readonly deferred: DeferredDeletions;
   /**
@@ -82,8 +77,6 @@ export class Keyspace {
   deletedKeys = 0;
   /** The disk space needed to keep the keys counted in `deletedKeys` in the history: see copy-bytes.ts. */
   #deletedBytes = 0;
-  /** The length of the longest inline value that has been stored under a leased key since startup. */
-  leasedValueBytes = 0;
   /** The number of changes so far in the revision that is being written. */
   #changeCount = 0;
   /** The keys that the current transaction puts, and for each whether the transaction has already deleted it. */
@@ -151,7 +144,7 @@ export class Keyspace {
    */
   get copyBytes(): number {
     const { isFull, isLowOnSpace, deferAboveBytes, copyBytes } = this.deferred;
-    const mayDefer = this.usesNewFormat && !(isFull && isLowOnSpace);
+    const mayDefer = !(isFull && isLowOnSpace);
     return mayDefer ? deferAboveBytes + copyBytes : Number.MAX_SAFE_INTEGER;
   }
 
@@ -367,7 +360,7 @@ export class Keyspace {
     const isRead = prevKv || ignoreValue || before?.modRevision === revision;
     const replaced = before && isRead ? yield* pairOf(values, before) : undefined;
     const bytes = ignoreValue && replaced !== undefined ? replaced.value : value;
-    const isSeparate = bytes.length >= this.thresholds.apartBytes && this.usesNewFormat;
+    const isSeparate = bytes.length >= this.thresholds.apartBytes;
     const after: Version = {
       key,
       value: isSeparate ? bytes.length : textOf(bytes),
@@ -380,8 +373,7 @@ export class Keyspace {
     if (isSeparate) {
       this.thresholds.onMode?.('a value is kept apart');
       values.set(valueKey(after), bytes);
-    } else if (after.lease !== 0n)
-      this.leasedValueBytes = Math.max(this.leasedValueBytes, bytes.length);
+    }
     // If the same transaction has deleted the key, remove the tombstone. The new version has the same key and revision,
     // so it will take the tombstone's place in `old` when it is overwritten.
     if (before === undefined && this.#puts.get(key)) {
@@ -398,8 +390,7 @@ export class Keyspace {
   *#delete(request: DeleteRequest, newest: VersionsView): Steps<DeleteResult> {
     const range = rangeOf(request);
     const prevKvs = request.prevKv ? yield* pairsIn(newest, range) : [];
-    const isLarge =
-      this.usesNewFormat && !isOneKey(range) && (yield* this.#isLargeDeletion(range, newest));
+    const isLarge = !isOneKey(range) && (yield* this.#isLargeDeletion(range, newest));
     // Split off the keys that the same transaction puts, because each needs its own change record.
     const parts = isLarge
       ? this.deferred.split(range, [...this.#puts.keys()].map(oneKey))

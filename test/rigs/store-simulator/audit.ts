@@ -10,7 +10,6 @@ import {
 import { hashKvRequest, hashKvResponse } from '../../../src/store/api/maintenance.ts';
 import { watchCreateRequest } from '../../../src/store/api/watch.ts';
 import { everything } from '../../../src/store/mvcc/ordered-map.ts';
-import { commandKinds } from '../../../src/store/server/machine/commands.ts';
 import { EngineVersions } from '../../../src/store/server/state/engine-versions.ts';
 import { type Attempt, attemptAt, connectAsRoot } from './attempt.ts';
 import { isNoSpace, type RunContext } from './client.ts';
@@ -115,8 +114,8 @@ export class Audit {
   }
 
   /**
-   * Starts the initial member that was kept down to hold the cluster at a low feature level. First checks that two
-   * things also work at that level: estimating the size of writes, and recovering from a full disk.
+   * Starts the initial member that was kept down. First checks that two things also work without it:
+   * estimating the size of writes, and recovering from a full disk.
    */
   async #startHeldMember(): Promise<void> {
     const { machines } = this.#cluster;
@@ -125,7 +124,7 @@ export class Audit {
     if (this.#cluster.isMinority([last])) {
       await this.#checkSizeEstimates(first);
       if (this.#context.plan.capacities !== null && this.#rng.chance(0.7))
-        await this.#retryAt(first, 'freeing space at a low feature level', clearAndPut);
+        await this.#retryAt(first, 'freeing space while an initial member is down', clearAndPut);
     }
     last.isKeptDown = false;
     last.start();
@@ -474,11 +473,6 @@ export class Audit {
         `reported as corrupt: ${[...modelHistory.reportedCorrupt]}; expected only ${machine.name}`,
       );
     if (this.#context.plan.victims === 'none') return;
-    // If the spare member was added but never started, it keeps the cluster's feature level too low for this repair.
-    if (!member.supports(commandKinds.renewal) && !machines.includes(spare)) {
-      world.recordExemption('absentMember');
-      this.#cluster.startSpare();
-    }
     await this.#awaitRepairs();
     await this.#checkMembers();
     world.reach('a member with other keys heals');

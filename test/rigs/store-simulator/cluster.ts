@@ -1,6 +1,5 @@
 /** The hosts of a simulated store cluster, and the faults that can be injected into them. */
 
-import { maxSupportedLevel } from '../../../src/store/server/config/version.ts';
 import { Hosts } from '../network/hosts.ts';
 import { perfectLink } from '../network/wire.ts';
 import { ActiveFaults } from './active-faults.ts';
@@ -77,7 +76,7 @@ export class Cluster {
       machine.volume.capacityBytes = plan.capacities?.[at] ?? machine.volume.capacityBytes;
       machine.volume.isTiny =
         machine.volume.capacityBytes < minSupportedDiskFiles * machine.thresholds.leastFileBytes;
-      machine.isKeptDown = plan.firstLevel < maxSupportedLevel && at === plan.initialMembers - 1;
+      machine.isKeptDown = plan.hasLateMember && at === plan.initialMembers - 1;
       return machine;
     });
     const all = initialClusterFlag(this.machines);

@@ -82,7 +82,6 @@ const rareCoveragePoints: readonly (readonly [readonly CoveragePoint[], PlanOver
     ],
     oneSmallDiskPlan,
   ],
-  [['keys are deleted in parts'], { ...fullDiskPlan, firstLevel: 0 }],
   [
     ['little space causes a compaction'],
     { ...fullDiskPlan, initialMembers: 1, flags: ['--auto-compaction-mode=space'] },

@@ -1,6 +1,5 @@
 /** Builds directed plans: fixed simulation plans that each provoke one situation, without relying on a lucky seed. */
 
-import { maxSupportedLevel } from '../../../src/store/server/config/version.ts';
 import type { Link } from '../network/wire.ts';
 import { perfectNetwork } from './network.ts';
 import type { Plan, StepKind } from './plan.ts';
@@ -34,7 +33,7 @@ export function directedPlan(overrides: PlanOverrides, variant = 1): Plan {
   return {
     seed: rng.seed(),
     initialMembers,
-    firstLevel: maxSupportedLevel,
+    hasLateMember: false,
     thresholds: Array(initialMembers + 1).fill({ ...smallFiles, ...thresholds }),
     flags: ['--strict-reconfig-check=false', ...flags],
     quotaBytes: 2 ** 31,

@@ -40,7 +40,6 @@ export const exemptions = {
     'JSON identity files are exempt from corruption if the member is the only one, new or already corrupted',
   unknownDirectory:
     'an operator empties the corrupted directory of a member that is new, was wiped, or crashed during its repair',
-  absentMember: 'an operator starts an added member, because a repair needs a higher feature level',
   // Exemptions from the disk space checks.
   ignoredMessage:
     'a message is sent again to a member that had no disk space for it, or too many entries left to apply',
@@ -58,10 +57,6 @@ export const exemptions = {
     "an operator adds space, because the leader's SSTables do not fit next to a member's own",
   longKeys:
     'a disk counts as full, because keys beyond the limits in the manual have enlarged the manifest',
-  copiedValues:
-    'a disk counts as full, because a deletion at an old feature level has copied more values than it reserved',
-  leasedValues:
-    'a disk counts as full, because a large leased value of an old feature level has enlarged the reserve',
   quarantinedFiles:
     'an operator deletes the quarantined files of a repair, because they keep a disk nearly full',
   nearlyFullDisk:

@@ -3,7 +3,6 @@
  * shrinker can remove steps without greatly changing what the others do.
  */
 
-import { maxSupportedLevel } from '../../../src/store/server/config/version.ts';
 import type { ThresholdName } from '../../../src/store/tuning/thresholds.ts';
 import {
   generateNetwork,
@@ -89,11 +88,8 @@ export interface Plan {
   readonly seed: number;
   /** The number of initial members. */
   readonly initialMembers: number;
-  /**
-   * The cluster's feature level during the workload. To keep it below the highest level, the last initial member stays
-   * down until the final checks.
-   */
-  readonly firstLevel: number;
+  /** Whether the last initial member stays down until the final checks. */
+  readonly hasLateMember: boolean;
   /** The internal limits, such as cache and batch sizes, of each initial member and of one member that may be added. */
   readonly thresholds: readonly RandomThresholds[];
   /** The flags that all members get. */
@@ -213,7 +209,7 @@ export function drawPlan(seed: number): Plan {
   return {
     seed: planSeed,
     initialMembers,
-    firstLevel: isLate ? rng.pick([0, rng.below(maxSupportedLevel)]) : maxSupportedLevel,
+    hasLateMember: isLate,
     thresholds,
     capacities: hasSmallDisks ? generateCapacities(rng, initialMembers + 1, isSupportedSize) : null,
     flags: [

@@ -19,8 +19,6 @@
  */
 
 import { settled } from '../../../src/lab/model/time/virtual-clock.ts';
-import { maxSupportedLevel } from '../../../src/store/server/config/version.ts';
-import { commandKinds } from '../../../src/store/server/machine/commands.ts';
 import { Audit } from './audit.ts';
 import type { RunContext } from './client.ts';
 import { Cluster } from './cluster.ts';
@@ -80,18 +78,8 @@ async function run(world: World, modelHistory: ModelHistory, plan: Plan): Promis
   const workload = new Workload(context, cluster);
   const isAnyServing = (): boolean => cluster.machines.some(({ process }) => process?.isReady);
   await world.until(isAnyServing, 10_000 + gracePeriodMs(plan.network));
-  if (plan.firstLevel > 0 && plan.firstLevel < maxSupportedLevel)
-    raiseLevel(cluster, plan.firstLevel);
   await runSteps(context, workload, corruption);
   await new Audit(context, cluster, workload).run();
-}
-
-/** Raises the cluster's feature level to an intermediate value, as if the absent member ran an older release. */
-function raiseLevel({ leader }: Cluster, level: number): void {
-  const member = leader?.process?.member;
-  const upgrade = JSON.stringify({ level, members: member?.replica.status().membership.voters });
-  const call = { timeoutMs: Number.POSITIVE_INFINITY, fail() {} };
-  member?.command(commandKinds.level, Buffer.from(upgrade), call, () => {});
 }
 
 /**

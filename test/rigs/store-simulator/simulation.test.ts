@@ -32,20 +32,6 @@ async function assertUsesExemption(exemption: Exemption, overrides: PlanOverride
 }
 
 integrationTest(
-  'in the simulator, a diverged member repairs itself once a newly added member finally starts',
-  () =>
-    assertUsesExemption('absentMember', {
-      ...selfRepairPlan,
-      victims: 'any',
-      comparesHashes: true,
-      flags: ['--rejoin', '--corrupt-check-time=500ms'],
-      // The kill drops the MemberAdd response, so the workload never starts the added member.
-      steps: ['addMember', 'kill'],
-      gapMs: 10,
-    }),
-);
-
-integrationTest(
   'a new member whose files are corrupted before it joins can still join with an empty directory',
   (t) => {
     const { startSpare } = Cluster.prototype;

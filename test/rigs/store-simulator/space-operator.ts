@@ -67,8 +67,7 @@ export async function deleteAllKeys(root: Client): Promise<boolean> {
     const { error } = await root.write(deletion({ ...allKeys, rangeEnd, prevKv: false }));
     if (!(await compact(root)) || (error && !isNoSpace(error))) return false;
     if (!error && count >= pairs.length) return true;
-    if (!error) world.reach('keys are deleted in parts');
-    else await world.sleep(100);
+    if (error) await world.sleep(100);
     count = error ? Math.floor(Math.min(count, pairs.length) / 2) : count;
   }
   return false;

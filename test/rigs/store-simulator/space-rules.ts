@@ -68,16 +68,6 @@ function longBoundsBytes({ volume, thresholds }: Machine): number {
   }
 }
 
-/**
- * Returns 0 unless the member has stored a large leased value with its key, as old feature levels do. It then reserves
- * that size for every leased key.
- */
-function inlineLeasedBytes({ process, thresholds }: Machine): number {
-  const keyspace = process?.frontend?.machine.keyspace;
-  if (!keyspace || keyspace.leasedValueBytes <= thresholds.apartBytes) return 0;
-  return Math.min(keyspace.databaseBytes, keyspace.leases.keyCount * keyspace.leasedValueBytes);
-}
-
 export class SpaceRules {
   readonly #world: World;
   readonly #cluster: Cluster;
@@ -129,8 +119,6 @@ export class SpaceRules {
       return this.#world.recordExemption('lacksTables');
     if (minBytes - 32 * longBoundsBytes(machine) < bytes)
       return this.#world.recordExemption('longKeys');
-    if (minBytes - inlineLeasedBytes(machine) < bytes)
-      return this.#world.recordExemption('leasedValues');
     return (
       unexpectedEnospcMs > sinceMs - machine.thresholds.hiddenLimitMs &&
       this.#world.recordExemption('hiddenLimit')
@@ -190,18 +178,9 @@ export class SpaceRules {
     else if (volume.isTiny) world.recordExemption('tinyDiskFull');
     else if (this.#cluster.isMinority(waiting)) world.recordExemption('fullMinority');
     else if (longBoundsBytes(machine) > 0) volume.isTiny = world.recordExemption('longKeys');
-    else if (this.#isCopyingDeletedValues(machine))
-      volume.isTiny = world.recordExemption('copiedValues');
     else {
       const detail = `${name} waits for disk space with ${volume.usedBytes} of ${volume.capacityBytes} bytes in use`;
       world.fail('a member does not fill its disk', detail);
     }
-  }
-
-  /** Whether a member is applying a deletion at an old feature level, at which deleting a key copies its value. */
-  #isCopyingDeletedValues({ process }: Machine): boolean {
-    const keyspace = process?.frontend?.machine.keyspace;
-    if (!keyspace || keyspace.usesNewFormat) return false;
-    return this.#model.events.some((it) => it.value === null && it.revision > keyspace.revision);
   }
 }

@@ -93,9 +93,9 @@ test('the store simulator detects puts being rejected when only one member has a
   assert.match(await firstViolation(overrides, 5), /^a faulty minority never blocks the majority/);
 });
 
-test('the store simulator detects a write that uses more disk space than was reserved at feature level 0', async (t) => {
+test('the store simulator detects a write that uses more disk space than was reserved', async (t) => {
   const overrides: PlanOverrides = {
-    firstLevel: 0,
+    hasLateMember: true,
     steps: repeat(5, 'fill'),
     sizeCheckedWrites: 20,
   };

@@ -38,7 +38,6 @@ const observedModes = [
   'a member starts and deletes on a disk without a free byte',
   'files that were set aside make room',
   'a member stays behind until keys are deleted',
-  'keys are deleted in parts',
   'a write is weighed',
   'a fault of one member passes',
   'a fault of all members passes',

@@ -57,10 +57,7 @@ function randomKeyspacePair(randomBelow: (below: number) => number): [Keyspace, 
     ...Array.from({ length: 25 }, () => keys[randomBelow(keys.length)]),
   ]) {
     const put = putOf(key as string, 'v'.repeat(randomBelow(2000)));
-    for (const each of [keyspace, immediate]) {
-      each.usesNewFormat = true;
-      runSync(each.put(put));
-    }
+    for (const each of [keyspace, immediate]) runSync(each.put(put));
   }
   for (const range of [
     rest,
@@ -211,7 +208,6 @@ for (const deferredDeletions of [0, 1])
     const availableBytesFor = (work: string): number => (work === 'merges' ? -1 : 1e6);
     const thresholds = { ...defaultThresholds, deferredDeletions };
     const keyspace = keyspaceInMemory(thresholds, { availableBytesFor, fileBytes: 0 });
-    keyspace.usesNewFormat = true;
     for (const key of ['a1', 'b1', 'c1']) runSync(keyspace.put(putOf(key)));
     const deleteFrom = (...prefixes: string[]): void => {
       const success = prefixes.map((key) =>

@@ -215,7 +215,6 @@ test('a txn is rejected if a branch writes a key twice, or if it has too many op
 
 test('a txn comparison on many large values loads them in batches', () => {
   const keyspace = keyspaceInMemory();
-  keyspace.usesNewFormat = true;
   const value = 'v'.repeat(100_000);
   for (let at = 0; at < 100; at++) runSync(keyspace.put(putOf(`k${at}`, value)));
   const compare = [compareOf('k', { rangeEnd: 'l', target: compareTargets.value, value })];

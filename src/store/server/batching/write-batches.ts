@@ -30,8 +30,6 @@ export interface WriteBatchesOptions {
   readonly slowUntilMs: () => number;
   /** Returns the load on the state machine: see `Replica.machineLoad`. */
   readonly machineLoad: () => MachineLoad;
-  /** Whether all members understand batches. Until then, each write is sent alone. */
-  readonly isSupported: () => boolean;
   /** Sending a batch is postponed with `clock.defer`, so that it includes all requests that were received together. */
   readonly clock: Pick<Clock, 'now' | 'after' | 'defer'>;
   readonly thresholds: Thresholds;
@@ -131,8 +129,7 @@ export class WriteBatches {
   }
 
   #maxBytes({ inFlight }: Lane<Write>): number {
-    const { isSupported, thresholds } = this.#options;
-    return isSupported() ? Math.min(thresholds.batchBytes, inFlight.limit) : 0;
+    return Math.min(this.#options.thresholds.batchBytes, inFlight.limit);
   }
 
   async #sendBatch(lane: Lane<Write>): Promise<void> {

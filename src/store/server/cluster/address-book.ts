@@ -32,21 +32,21 @@ const isInMembership = ({ membership }: RaftStatus, node: string): boolean => {
 const removed = (node: string, identity: string | null): string =>
   `${node} was removed from the cluster${identity === null ? '' : ` ${identity}`}`;
 
-/** From this feature level on, the scheme of each member's URL decides whether TLS is used. */
-const mixedTlsLevel = 3;
-
 /**
- * Returns the URL to use for a peer. Below feature level `mixedTlsLevel`, this member's flags, not the peer's URL,
- * decide whether TLS is used.
+ * Returns the URL to use for a listed peer.
+ *
+ * Version 0.2.0 ignored the scheme of a listed URL, and used TLS for all peers or none, so the member list in its data
+ * directories may have wrong schemes. The flags therefore decide until such a cluster has an identity. By then, all
+ * members are connected, and each corrects its own entry: see publish.ts.
  */
 function effectiveUrl(
   url: string,
   { listenPeerUrls, initialCluster }: MemberFlags,
-  level: number,
+  isUnidentified: boolean,
 ): string {
   const configured = [...listenPeerUrls, ...[...initialCluster.values()].flat()].map(isSecure);
   const [first = false] = configured;
-  const isUniform = level < mixedTlsLevel && configured.every((other) => other === first);
+  const isUniform = isUnidentified && configured.every((other) => other === first);
   return urlOf(hostOf(url), isUniform ? first : isSecure(url));
 }
 
@@ -57,8 +57,7 @@ export function peerUrlsOf(bootstrap: Bootstrap, flags: MemberFlags): Map<string
     Object.entries(bootstrap.addresses).map(([node, host]) => {
       const referenceUrl =
         configured.find((url) => hostOf(url) === host) ?? configured.at(-1) ?? '';
-      const url = urlOf(host, bootstrap.isSecure?.[node] ?? isSecure(referenceUrl));
-      return [node, effectiveUrl(url, flags, bootstrap.level ?? 0)];
+      return [node, urlOf(host, bootstrap.isSecure?.[node] ?? isSecure(referenceUrl))];
     }),
   );
 }
@@ -76,6 +75,8 @@ export interface AddressBookOptions {
   readonly clock: Clock;
   /** The id of the cluster; null before it has one. */
   readonly clusterId: () => string | null;
+  /** Whether the cluster has data, but no identity yet: see `Standing`. */
+  readonly isUnidentified: () => boolean;
   /** Stops this member after its removal from the cluster. */
   readonly stop: () => void;
 }
@@ -122,10 +123,9 @@ export class AddressBook {
   }
 
   recordPublished(published: PublishedDetails): void {
-    const { bootstrap, flags } = this.#options;
+    const { node } = this.#options.bootstrap;
     const [url] = published.peerURLs;
-    if (url !== undefined)
-      this.#addresses.set(bootstrap.node, effectiveUrl(url, flags, this.#level));
+    if (url !== undefined) this.#addresses.set(node, urlOf(hostOf(url), isSecure(url)));
     this.#published = published;
     this.#save();
   }
@@ -203,9 +203,9 @@ export class AddressBook {
 
   /** Records a member's address, and returns whether it changed. */
   #updateAddress(node: string, [configured]: readonly string[]): boolean {
-    const { bootstrap, flags, network, log } = this.#options;
+    const { bootstrap, flags, network, log, isUnidentified } = this.#options;
     if (configured === undefined || node === bootstrap.node) return false;
-    const url = effectiveUrl(configured, flags, this.#level);
+    const url = effectiveUrl(configured, flags, isUnidentified());
     if (this.#addresses.get(node) === url) return false;
     log('info', 'a member has a new address', { node, url });
     if (this.#addresses.has(node)) network.moveNode(node, dialAddressOf(url));

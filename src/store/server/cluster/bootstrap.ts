@@ -51,7 +51,7 @@ export interface Bootstrap {
   readonly first: readonly string[];
   /** The other nodes that this one can reach, and where they listen: host:port. */
   readonly addresses: { readonly [node: string]: string };
-  /** Whether each of these addresses uses TLS. Earlier versions used TLS for either all addresses or none. */
+  /** Whether each of these addresses uses TLS. If this field is missing, the flags decide. */
   readonly isSecure?: { readonly [node: string]: boolean };
   /** The initial members and their URLs, if they were imported from etcd's data. They override `--initial-cluster`. */
   readonly etcdPeerURLs?: readonly (readonly [node: string, urls: readonly string[]])[];
@@ -62,7 +62,7 @@ export interface Bootstrap {
    */
   readonly isOutvoted?: true;
   readonly isRemoved?: boolean;
-  /** The cluster's feature level: see levels.ts. */
+  /** The cluster's feature level: see levels.ts. Missing in a restored directory until its first start. */
   readonly level?: number;
   /** The details that this member last published: see publish.ts. */
   readonly published?: PublishedDetails | undefined;
@@ -307,7 +307,7 @@ export function readBootstrap(
 
 const isString = (value: unknown): boolean => typeof value === 'string';
 
-/** Validates the fields, because files written by older versions have no checksum. */
+/** Validates the fields, because a stored file need not have a checksum: see checksummed-json.ts. */
 function isBootstrap(fields: object): fields is Bootstrap {
   const { cluster, node, first, addresses } = fields as Partial<Bootstrap>;
   if (!Array.isArray(first) || typeof addresses !== 'object' || addresses === null) return false;
@@ -324,7 +324,7 @@ function bootstrapOf(found: Introduction, self: IntroducedMember, flags: MemberF
     cluster: found.cluster,
     node,
     first: found.first,
-    level: found.level ?? 0,
+    level: found.level,
     addresses: Object.fromEntries(urls.map(([member, url]) => [member, hostOf(url)])),
     isSecure: Object.fromEntries(urls.map(([member, url]) => [member, isSecure(url)])),
     // Record the URLs that the cluster lists for this member, which may have had another address before it lost its

@@ -10,14 +10,14 @@ import { hasToken } from './cluster-name.ts';
 
 export interface Introduction {
   readonly cluster: string;
-  /** The cluster ID, or null if none is assigned yet. Earlier versions send neither this field nor `node`. */
-  readonly identity?: string | null;
+  /** The cluster ID, or null if none is assigned yet. */
+  readonly identity: string | null;
   /** The member that has answered. */
-  readonly node?: string;
+  readonly node: string;
   /** Whether a linearizable read has confirmed that the member list is up to date. */
   readonly isNewest: boolean;
   readonly first: readonly string[];
-  readonly level?: number;
+  readonly level: number;
   readonly members: readonly IntroducedMember[];
   /** The position at which etcd's log ended, if the responding member was migrated from etcd. */
   readonly etcdLog?: EtcdLogEnd | undefined;

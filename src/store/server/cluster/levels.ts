@@ -2,7 +2,8 @@
  * Lets members of two versions form one cluster during a rolling upgrade.
  *
  * Each version supports commands up to a feature level (compare etcd's cluster version). Members send their level in
- * the handshake; a member that sends none has level 0. The cluster's level is the minimum over all members:
+ * the handshake. The cluster's level is the minimum over all members, where a member that has not connected counts as
+ * `minSupportedLevel`:
  *
  * - The leader raises the level with a log entry once all members support a higher one. The level never decreases.
  * - `Member.command` rejects commands that need a higher level. Such commands therefore always follow the entry that
@@ -12,9 +13,10 @@
  * - From then on, the other members reject its connections, so that it cannot become a voter.
  */
 
+import { tooOldError } from '../../../common/too-old.ts';
 import type { Cancel, Clock } from '../../../replica/index.ts';
 import { isPeerUrl } from '../config/urls.ts';
-import { actualVersion, firstVersionWith, maxSupportedLevel } from '../config/version.ts';
+import { maxSupportedLevel, minSupportedLevel } from '../config/version.ts';
 import { commandKinds } from '../machine/commands.ts';
 import type { LevelUpgrade } from '../machine/roster.ts';
 import type { Member } from '../member/member.ts';
@@ -24,20 +26,22 @@ export interface PeerDetails {
   readonly level: number;
   /** The package version, for error messages. */
   readonly version: string;
-  /** The member's peer URL: see peer-discovery.ts. 0.2.0 does not send it. */
+  /** The member's peer URL: see peer-discovery.ts. */
   readonly url?: string | undefined;
 }
 
 /** How often the leader checks whether all members have a higher level, in milliseconds. */
 const pollMs = 100;
 
+/** @throws Error when the peer's version is too old for this version */
 function parsePeerDetails(about: string | null): PeerDetails {
-  if (about === null) return { level: 0, version: firstVersionWith(0) };
-  const sent: PeerDetails = JSON.parse(about);
-  return { ...sent, version: actualVersion(sent) };
+  const details: PeerDetails | null = about === null ? null : JSON.parse(about);
+  // The level is not enough: versions 0.3.0 to 0.6.0 report the same level as 0.7.0.
+  if (details === null || /^0\.[0-6]\./.test(details.version)) throw tooOldError('the caller');
+  return details;
 }
 
-/** Extracts the peer URL from a handshake. Older versions send none. */
+/** Extracts the peer URL from a handshake, which may come from any program. Returns null if it has none. */
 export function peerUrlFromHandshake(about: string | null | undefined): string | null {
   try {
     const { url } = JSON.parse(about ?? '');
@@ -77,7 +81,7 @@ export class Levels {
     if (level >= this.#clusterLevel()) return;
     throw new Error(
       `this member's version (${version}) is too old for the cluster: ` +
-        `start it with ${firstVersionWith(this.#clusterLevel())} or newer`,
+        `start it with ${this.#ownDetails.version} or newer`,
     );
   }
 
@@ -98,7 +102,8 @@ export class Levels {
   startUpgradeTimer(member: Member, clock: Clock): Cancel {
     const { node, replica, machine } = member;
     const levelOf = (other: string): number =>
-      other === node ? this.#ownDetails.level : (this.#peerDetails.get(other)?.level ?? 0);
+      (other === node ? this.#ownDetails : this.#peerDetails.get(other))?.level ??
+      minSupportedLevel;
     let isBusy = false;
     const done = (): void => {
       isBusy = false;

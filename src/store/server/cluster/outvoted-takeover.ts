@@ -31,7 +31,7 @@ export function bootstrapIfOutvoted(
   );
   if (found === undefined) return null;
   const etcdPeerURLs = found.members.map((member) => [member.node, member.peerURLs] as const);
-  const { cluster, first, level = 0 } = found;
+  const { cluster, first, level } = found;
   const addresses = configuredAddresses(new Map(etcdPeerURLs));
   return { cluster, node, first, level, addresses, etcdPeerURLs, isOutvoted: true };
 }

@@ -136,8 +136,7 @@ export class PeerDiscovery {
     const members = responses.filter(
       ({ identity }) => clusterId !== undefined && identity === clusterId,
     );
-    for (const { node, url } of members)
-      if (node !== undefined) this.recordAdvertisedUrl(node, url);
+    for (const { node, url } of members) this.recordAdvertisedUrl(node, url);
     const [newest] = members;
     if (newest !== undefined) addressBook.learnMembers(newest);
     else this.#checkBootstrap(responses);

@@ -12,7 +12,6 @@ import { dialAddressOf, hasEphemeralPort, isSecure, listenAddressesOf } from '..
 import type { Host, PeerNetwork } from '../host.ts';
 import type { Log } from '../log/logger.ts';
 import type { Problem, Problems } from '../log/problems.ts';
-import { commandKinds } from '../machine/commands.ts';
 import type { MachineReader } from '../machine/readers.ts';
 import type { Member } from '../member/member.ts';
 import { quorumWaitMs } from '../member/timeouts.ts';
@@ -137,6 +136,7 @@ export class Peers {
       status: () => this.#status,
       hasCaughtUp: () => this.#member?.hasCaughtUp ?? false,
       clusterId: () => this.guard.cluster?.id ?? null,
+      isUnidentified: () => this.guard.admissionStatus.kind === 'unidentified',
     });
     this.#discovery = new PeerDiscovery({
       ...options,
@@ -162,7 +162,7 @@ export class Peers {
   /** Whether the cluster has yet to record that this member has a new directory or address. */
   get isRenewalDue(): boolean {
     const { bootstrap, flags } = this.#options;
-    if (!this.#member?.supports(commandKinds.renewal)) return false;
+    if (this.#member === null) return false;
     const { generation = 0, peerURLs = flags.advertisePeerUrls } =
       this.#addressBook.published ?? {};
     const isReplaced =
@@ -172,11 +172,11 @@ export class Peers {
 
   /**
    * Returns a corruption report if a hash check found that this member's keys differ from the majority's, and null
-   * otherwise. Also returns null as long as replacing this member's data would not clear its CORRUPT alarm.
+   * otherwise. Also returns null as long as the CORRUPT alarm may concern a previous data directory.
    */
   keyDivergence(): FileCorruption | null {
     const member = this.#member;
-    if (!member?.hasCaughtUp || !member.supports(commandKinds.renewal)) return null;
+    if (!member?.hasCaughtUp) return null;
     this.#isCurrent ||=
       !this.guard.isRejoining && !this.isRenewalDue && member.hasAppliedAcknowledged;
     if (!this.#isCurrent || !member.machine.roster.corrupt.has(member.node)) return null;
@@ -338,10 +338,7 @@ export class Peers {
       case 'admitted':
         return log('info', 'this member is admitted to its cluster', { identity: cluster?.id });
       case 'unidentified':
-        return log(
-          'info',
-          'the cluster is assigned an identity once all members run 0.3.0 or newer',
-        );
+        return log('info', 'the cluster is assigned an identity once all members have started');
       case 'lost':
         if (!flags.isRejoining || this.guard.isSoleVoterLeader) {
           return fail(lostDataError(admissionStatus.reason, flags));

@@ -80,10 +80,9 @@ export function keepPublished(options: KeepPublishedOptions): Cancel {
     const generation = bindingOf(guard.cluster, node)?.generation ?? 0;
     const current = { name, peerURLs, generation };
     const listed = machine.roster.get(node)?.peerURLs;
-    const mayPublish = member.hasCaughtUp && member.supports(commandKinds.renewal);
-    if (isBusy || !mayPublish || listed === undefined || isSame(published, current)) return;
+    if (isBusy || !member.hasCaughtUp || listed === undefined || isSame(published, current)) return;
     // If nothing was published yet, treat a listed URL with the same host and port as one to update, because a member
-    // list written by an older version may not record whether an address uses TLS.
+    // list stored by 0.2.0 may have the wrong scheme: see `effectiveUrl` in address-book.ts.
     const isChanged = published
       ? !isSame(published.peerURLs, peerURLs)
       : isSame(listed.map(hostOf), peerURLs.map(hostOf));

@@ -10,29 +10,16 @@ export const apiVersion = '3.6.17';
 export const clusterVersion = (level: number): string => `3.6.${level}`;
 
 /**
- * The highest feature level that this version supports: see cluster/levels.ts. Increment it once in each release that
- * adds a new kind of command or snapshot entry, and add the previous level to `firstVersionWith`.
+ * The feature level that every accepted peer supports. Its commands and snapshot entries are used without a check, even
+ * while the log or a stored snapshot still records a lower level.
  */
-export const maxSupportedLevel = 5;
-
-/** From this feature level on, snapshots may have separately stored values and deferred deletions. */
-export const extendedSnapshotLevel = 5;
-
-/** The oldest version that supports the feature level `level`, which must not exceed `maxSupportedLevel`. */
-export function firstVersionWith(level: number): string {
-  if (level <= 2) return '0.2.0';
-  if (level <= 5) return '0.3.0';
-  return version;
-}
+export const minSupportedLevel = 5;
 
 /**
- * Infers a peer's real version from its handshake. Versions 0.2.0 and 0.3.0 both wrongly report "0.1.0", so their
- * feature level is used to distinguish them.
+ * The highest feature level that this version supports: see cluster/levels.ts. Increment it once in each release that
+ * adds a new kind of command or snapshot entry.
  */
-export const actualVersion = (sent: {
-  readonly version: string;
-  readonly level: number;
-}): string => (sent.version === '0.1.0' ? firstVersionWith(sent.level) : sent.version);
+export const maxSupportedLevel = 5;
 
 /** @throws Error when the cluster's feature level is higher than this version supports */
 export function checkLevel(level: number): void {

@@ -18,7 +18,6 @@ import type { MemberFlags } from '../config/flags.ts';
 import type { Quota } from '../kv/quota.ts';
 import { compactionStartFraction } from '../kv/space-compaction.ts';
 import type { Problem } from '../log/problems.ts';
-import { commandKinds } from '../machine/commands.ts';
 import type { Member } from '../member/member.ts';
 import type { Outage } from '../member/outage.ts';
 import { quorumWaitMs } from '../member/timeouts.ts';
@@ -214,15 +213,11 @@ export const conditions: { readonly [key: string]: ConditionCheck } = {
     const nodes = [...member.machine.roster.corrupt];
     if (nodes.length === 0) return null;
     const peer = nodes.map((node) => peers.nameOf(node)).join(', ');
-    // A repaired member clears this alarm with the `renewal` log command, which older versions do not support.
-    const when = member.supports(commandKinds.renewal)
-      ? ''
-      : ', as soon as all members and learners have started with 0.3.0 or newer';
     return {
       what: 'alarm CORRUPT: the keys of a member differ from those of the majority',
       peer,
       cause: `the keyspace hash of ${peer} differs from that of the majority, so ${peer} serves no clients`,
-      remedy: phrase`check the disk and the memory of ${peer}, and restart it with ${rejoinSetting}, unless it has that flag. It then replaces itself${when}`,
+      remedy: phrase`check the disk and the memory of ${peer}, and restart it with ${rejoinSetting}, unless it has that flag. It then replaces itself`,
       failedCheck: nodes.includes(member.node) && 'data_corruption',
       outage: nodes.includes(member.node) && 'corrupt',
       alarm: { name: 'CORRUPT', nodes },

@@ -23,7 +23,7 @@ export const commandKinds = {
   corrupt: 14,
   /** Raises the cluster's feature level: see cluster/levels.ts. */
   level: 15,
-  /** A batch of puts, written only by older versions: see legacy-commands.ts. */
+  /** A batch of puts, which occurs only in stored logs: see legacy-commands.ts. */
   puts: 16,
   /** The first start of a restored cluster: see restored-revision.ts. */
   finishRestore: 17,
@@ -36,14 +36,10 @@ export const commandKinds = {
 export type CommandKind = (typeof commandKinds)[keyof typeof commandKinds];
 
 /**
- * The feature level that each newer kind requires, because older members stop on an unknown kind. They would silently
- * ignore a new request field, so a request with a new field needs a new kind.
+ * The kinds that require a feature level above `minSupportedLevel`, because older members stop on an unknown kind. They
+ * would silently ignore a new request field, so a request with a new field needs a new kind.
  */
-export const requiredLevels: ReadonlyMap<CommandKind, number> = new Map([
-  [commandKinds.finishRestore, 3],
-  [commandKinds.renewal, 3],
-  [commandKinds.batch, 4],
-]);
+export const requiredLevels: ReadonlyMap<CommandKind, number> = new Map();
 
 /** The client commands, which are subject to permission checks. */
 export const clientKinds: readonly number[] = [
@@ -63,9 +59,3 @@ export function commandOf(kind: CommandKind, request: Uint8Array): Uint8Array {
   command.set(request, 1);
   return command;
 }
-
-/** Commands longer than `bytes` require this feature level, because older members reject such messages. */
-export const longCommand: { readonly bytes: number; readonly level: number } = {
-  bytes: 15 * 2 ** 20,
-  level: 4,
-};

@@ -13,7 +13,7 @@ import type { LeaseReader } from '../../mvcc/leases.ts';
 import { RefusedRequest } from '../../mvcc/requests.ts';
 import { runSteps, runSync, type Steps } from '../../mvcc/steps.ts';
 import type { Thresholds } from '../../tuning/thresholds.ts';
-import { extendedSnapshotLevel } from '../config/version.ts';
+import { minSupportedLevel } from '../config/version.ts';
 import { accessChangeOf } from './access-changes.ts';
 import { BatchResult, commandsIn } from './batch.ts';
 import { clientKinds, commandKinds } from './commands.ts';
@@ -118,7 +118,7 @@ export class StoreMachine
 
   /** Turns a new machine into the initial state of a restored cluster. */
   beginRestore(access: AccessState, pending: PendingRestore): void {
-    this.#roster.raise({ level: extendedSnapshotLevel, members: [] });
+    this.#roster.raise({ level: minSupportedLevel, members: [] });
     this.#access = new AccessControl(access);
     this.#pendingRestore = pending;
   }
@@ -184,7 +184,6 @@ export class StoreMachine
   *#execute(write: Uint8Array): Steps<Uint8Array> {
     const command = this.#authorize(write);
     const keyspace = this.#keyspace;
-    keyspace.usesNewFormat = this.#roster.level >= extendedSnapshotLevel;
     const { stepEntries } = keyspace.thresholds;
     const request = command.subarray(1);
     switch (command[0]) {
@@ -257,7 +256,6 @@ export class StoreMachine
         return this.#emit({ kind: 'members' });
       case commandKinds.level:
         this.#roster.raise(parseLevelUpgrade(request));
-        keyspace.usesNewFormat = this.#roster.level >= extendedSnapshotLevel;
         return this.#emit({ kind: 'members' });
       case commandKinds.access:
         return accessChangeOf(request).apply(this.#access, request.subarray(1));
@@ -353,7 +351,6 @@ export class StoreMachine
         reader.finish();
         // Reads and watches use the previous keyspace until this point.
         this.#keyspace = keyspace;
-        keyspace.usesNewFormat = this.#roster.level >= extendedSnapshotLevel;
         this.#pendingRestore = pendingRestore;
         // The member that took the snapshot may not have finished its garbage collection.
         this.#emit({ kind: 'garbage' });

@@ -13,13 +13,7 @@ import { codes, GrpcError } from '../../rpc/grpc/status.ts';
 import { callBytes, type MemoryAccount, unlimitedAccount } from '../../rpc/memory-shares.ts';
 import type { Thresholds } from '../../tuning/thresholds.ts';
 import { WriteBatches, type WriteTimeouts } from '../batching/write-batches.ts';
-import {
-  type CommandKind,
-  commandKinds,
-  commandOf,
-  longCommand,
-  requiredLevels,
-} from '../machine/commands.ts';
+import { type CommandKind, commandKinds, commandOf, requiredLevels } from '../machine/commands.ts';
 import type { MachineReader } from '../machine/readers.ts';
 import { encodeHeader } from '../machine/responses.ts';
 import { decodeResult } from '../machine/results.ts';
@@ -161,7 +155,6 @@ export class Member {
       submit: (command, ...limits) => replica.submit({ kind: 'command', command }, ...limits),
       slowUntilMs: () => replica.slowUntilMs,
       machineLoad: () => replica.machineLoad,
-      isSupported: () => this.supports(commandKinds.batch),
       clock: {
         now: () => clock.now(),
         after: (ms, action) => clock.after(ms, action),
@@ -236,14 +229,9 @@ export class Member {
     return encodeHeader(this.#ids, revision, this.raftTerm);
   }
 
-  /** Whether all members support this kind of command: see cluster/levels.ts. */
-  supports(kind: CommandKind): boolean {
-    return (this.#requiredLevels.get(kind) ?? 0) <= this.machine.roster.level;
-  }
-
   /**
    * Proposes a command, and calls `done` with its response (without the header), its revision and the log index of its
-   * batch. Fails the call if the cluster's feature level does not support the command.
+   * batch. Fails the call if the cluster's feature level does not support the command: see cluster/levels.ts.
    */
   command(
     kind: CommandKind,
@@ -251,9 +239,8 @@ export class Member {
     call: RequestContext,
     done: (body: Uint8Array, revision: number, index: number) => void,
   ): void {
-    const isTooLong =
-      request.length > longCommand.bytes && this.machine.roster.level < longCommand.level;
-    if (isTooLong || !this.supports(kind)) return call.fail(apiError('notCapable'));
+    const requiredLevel = this.#requiredLevels.get(kind) ?? 0;
+    if (requiredLevel > this.machine.roster.level) return call.fail(apiError('notCapable'));
     const { account = unlimitedAccount } = call;
     const bytes = callBytes + request.length;
     if (!account.requests.take(bytes)) return call.fail(account.refuse());
@@ -308,9 +295,7 @@ export class Member {
    * Proposes a no-op command. Like any command, it lets the client session discard the results already received.
    */
   #addEmptyEntry(): void {
-    // If the cluster does not support batches yet, use an empty lease expiry, which all versions understand.
-    const kind = this.supports(commandKinds.batch) ? commandKinds.batch : commandKinds.leaseExpire;
-    const command = Uint8Array.of(kind);
+    const command = Uint8Array.of(commandKinds.batch);
     void this.replica.submit({ kind: 'command', command }, this.timeoutMs);
   }
 

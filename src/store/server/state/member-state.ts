@@ -158,9 +158,9 @@ export class MemberState implements KeyStorage, MachineFiles {
    * if that is small.
    */
   get leasedBytes(): number {
-    const { leases, leasedValueBytes, databaseBytes } = this.machine.keyspace;
-    const valueBytes = Math.max(this.#thresholds.apartBytes, leasedValueBytes);
-    return Math.min(databaseBytes, leases.keyCount * valueBytes) + keyCopies * leases.keysBytes;
+    const { leases, databaseBytes } = this.machine.keyspace;
+    const valueBytes = leases.keyCount * this.#thresholds.apartBytes;
+    return Math.min(databaseBytes, valueBytes) + keyCopies * leases.keysBytes;
   }
 
   /** All tables of the snapshot that is arriving from the leader. */

@@ -100,7 +100,6 @@ async function backUpAndRestore(keyspace: Keyspace, newestOnly = false): Promise
 /** Builds a keyspace from random puts, deletions, and transactions that may change a key twice. */
 function randomStore(random: Random): Keyspace {
   const keyspace = keyspaceInMemory();
-  keyspace.usesNewFormat = true;
   for (const id of [7n, -7n]) keyspace.leases.grant(id, 60);
   const keyAt = (): string => ['a', 'b', 'b\0', 'c', 'c\0\xff'][nextInteger(random, 0, 5)] ?? '';
   for (let step = 0; step < 80; step++) {

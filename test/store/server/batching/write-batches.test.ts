@@ -45,7 +45,6 @@ import { countIn, operationOf, putOf } from '../../mvcc/requests.ts';
 import { StoreClient } from '../backups.ts';
 import { Members } from '../members.ts';
 import { admitClient, clientsOf } from '../net/fake-clients.ts';
-import { raiseLevelCommand } from '../raise-level.ts';
 
 const timedOut = 'etcdserver: request timed out';
 
@@ -60,9 +59,8 @@ interface SubmittedBatch {
 }
 
 /** A member whose commands stay in flight until the test completes them. */
-function setUp({ isNew = true, applyDelayMs = 0 } = {}) {
+function setUp({ applyDelayMs = 0 } = {}) {
   const machine = new StoreMachine(keyspaceInMemory);
-  if (isNew) machine.apply(raiseLevelCommand);
   const log: SubmittedBatch[] = [];
   const replica = {
     status: () => ({ currentTerm: 1 }),
@@ -305,12 +303,6 @@ integrationTest(
   },
 );
 
-test("while any member's version lacks batching, each write is proposed immediately as a separate command", async () => {
-  const { put, sizes } = setUp({ isNew: false });
-  for (const key of 'ab') void put({ key });
-  assert.deepEqual(await sizes(), [1, 1]);
-});
-
 test('if the outcome of a write batch is unknown, every write in it reports an unknown outcome', async () => {
   const { log, put, sizes } = setUp();
   const responses = Promise.all([put({ key: 'a' }), put({ key: 'b' })]);
@@ -363,7 +355,6 @@ async function openMachine(loop = realLoop) {
     const responses = results.map((each) => decodeResult(each as Uint8Array));
     return { isAtOnce: !(result instanceof Promise), answers: responses };
   };
-  await apply([raiseLevelCommand]);
   return { state, machine, apply };
 }
 

@@ -54,7 +54,15 @@ for (const [url, more, minutes] of [
 
 test('a rejoining member does not adopt the identity of a same-named member if --initial-cluster-token differs', () => {
   const member = { node: 'a', name: 'a', peerURLs: ['http://a.test:2380'], hasStarted: true };
-  const found = { cluster: 'test', isNewest: true, first: ['a'], members: [member] };
+  const found = {
+    cluster: 'test',
+    identity: null,
+    node: 'b',
+    isNewest: true,
+    first: ['a'],
+    level: 5,
+    members: [member],
+  };
   const line = '--name a --initial-cluster a=http://a.live:2380 --initial-cluster-state existing';
   const selfWith = (more: string): unknown => findSelf(found, flagsOf(`${line} --rejoin${more}`));
   assert.equal(selfWith(' --initial-cluster-token live'), undefined);

@@ -10,7 +10,10 @@ import { putRequest } from '../../../../src/store/api/kv.ts';
 import { findBootstrap } from '../../../../src/store/server/cluster/bootstrap.ts';
 import { Levels } from '../../../../src/store/server/cluster/levels.ts';
 import { parseMemberFlags } from '../../../../src/store/server/config/flags.ts';
-import { maxSupportedLevel } from '../../../../src/store/server/config/version.ts';
+import {
+  maxSupportedLevel,
+  minSupportedLevel,
+} from '../../../../src/store/server/config/version.ts';
 import { realHost } from '../../../../src/store/server/host.ts';
 import { commandKinds, requiredLevels } from '../../../../src/store/server/machine/commands.ts';
 import { Roster } from '../../../../src/store/server/machine/roster.ts';
@@ -25,7 +28,7 @@ import { keyspaceInMemory } from '../../mvcc/in-memory.ts';
 import { Members } from '../members.ts';
 
 /** Creates the leader "a" of a three-member cluster, with one state machine that stands for all members. */
-function createLeader() {
+function createLeader(needed = requiredLevels) {
   const clock = new VirtualClock();
   const machine = new StoreMachine(keyspaceInMemory);
   const status = {
@@ -44,8 +47,6 @@ function createLeader() {
       result: machine.apply(command),
     }),
   } as unknown as Member['replica'];
-  // Pretend that puts require a new feature level.
-  const needed = new Map([[commandKinds.put, 1]]);
   const member = new Member({ node: 'a', cluster: 'x', replica, machine, requiredLevels: needed });
   const levels = new Levels('2.0.0', () => machine.roster.level);
   levels.startUpgradeTimer(member, clock);
@@ -59,47 +60,43 @@ function createLeader() {
 }
 
 test('a command that an older member does not support is rejected until that member is upgraded', async () => {
-  const { clock, machine, levels, put } = createLeader();
+  // Pretend that puts require the highest feature level, and that the learner's version lacks it.
+  const needed = new Map([[commandKinds.put, maxSupportedLevel]]);
+  const older = JSON.stringify({ level: maxSupportedLevel - 1, version: '1.0.0' });
+  const { clock, machine, levels, put } = createLeader(needed);
+  levels.check(older);
   levels.admit('b', levels.about);
-  // A learner whose version reports no feature level.
-  levels.admit('c', null);
+  levels.admit('c', older);
   await clock.advance(1000);
   assert.match(await put(), /etcdserver: not capable/);
   levels.admit('c', levels.about);
   await clock.advance(1000);
   assert.equal(await put(), 'OK');
   assert.equal(machine.roster.level, maxSupportedLevel);
-  assert.throws(() => levels.check(null), /too old for the cluster/);
+  assert.throws(() => levels.check(older), {
+    message:
+      "this member's version (1.0.0) is too old for the cluster: start it with 2.0.0 or newer",
+  });
 });
 
-test('the error for a member that is too old names its actual version and the minimum required version', () => {
-  const levels = new Levels('2.0.0', () => 5);
-  const message =
-    "this member's version (0.2.0) is too old for the cluster: start it with 0.3.0 or newer";
-  // 0.2.0 and 0.3.0 both report version 0.1.0.
-  assert.throws(() => levels.check('{"level":2,"version":"0.1.0"}'), { message });
-  assert.throws(() => levels.check(null), { message });
-  levels.check('{"level":5,"version":"0.1.0"}');
+test('members that have never connected do not keep a cluster below the minimum feature level', async () => {
+  const { clock, machine } = createLeader();
+  await clock.advance(1000);
+  assert.equal(machine.roster.level, minSupportedLevel);
 });
 
-test("a peer's actual version is derived from its feature level if it misreports its version", () => {
-  const levels = new Levels('2.0.0', () => 0);
-  const versionOf = (level: number, sent: string): string | undefined => {
-    levels.admit('b', JSON.stringify({ level, version: sent }));
-    return levels.detailsOf('b')?.version;
-  };
-  assert.deepEqual(
-    [0, 1, 2, 3, 4, 5].map((level) => versionOf(level, '0.1.0')),
-    ['0.2.0', '0.2.0', '0.2.0', '0.3.0', '0.3.0', '0.3.0'],
-  );
-  assert.equal(versionOf(5, '0.4.0'), '0.4.0');
-});
-
-test('a command above the message size limit of an older member is rejected', async () => {
+test('a command of any size is accepted before the log records a feature level', async () => {
   const { machine, put } = createLeader();
-  machine.roster.raise({ level: 3, members: [] });
-  assert.equal(await put(), 'OK');
-  assert.match(await put('v'.repeat(16 * 2 ** 20)), /etcdserver: not capable/);
+  assert.equal(await put('v'.repeat(16 * 2 ** 20)), 'OK');
+  assert.equal(machine.roster.level, 0);
+});
+
+test('a peer older than 0.7.0 is rejected at any feature level, with the steps to upgrade', () => {
+  const levels = new Levels(version, () => 0);
+  const aboutOf = (sent: string): string => JSON.stringify({ level: 5, version: sent });
+  for (const about of [null, aboutOf('0.1.0'), aboutOf('0.6.0')])
+    assert.throws(() => levels.check(about), /upgrade all nodes to 0\.7\.0 first, or stop all/);
+  for (const sent of ['0.7.0', '0.10.0', '1.0.0']) levels.check(aboutOf(sent));
 });
 
 test('adding a member cancels a concurrent feature level increase, because the new member may run an older version', () => {
@@ -158,8 +155,7 @@ test('a member whose version is too old for a cluster refuses to join it', async
   );
 });
 
-test('every log command kind newer than feature level 0 declares the level that it requires', () => {
-  const newer = Object.values(commandKinds).filter((kind) => kind > commandKinds.level);
-  // `puts` needs no declared level, because this version never writes it.
-  assert.deepEqual([commandKinds.puts, ...requiredLevels.keys()], newer);
+test('every log command kind above the minimum feature level declares the level that it requires', () => {
+  const newer = Object.values(commandKinds).filter((kind) => kind > commandKinds.batch);
+  assert.deepEqual([...requiredLevels.keys()], newer);
 });

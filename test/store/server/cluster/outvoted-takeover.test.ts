@@ -31,6 +31,8 @@ const membersWith = (started: string) =>
 const majority: PeerIntroduction = {
   url: 'http://b:1',
   cluster: 'etcd continued as 2',
+  identity: null,
+  node: 'b',
   isNewest: true,
   first: local.first,
   level: 5,

@@ -85,7 +85,6 @@ test('an auto-detected peer URL replaces an earlier auto-detected one, but not o
     const member = {
       node: 'default',
       hasCaughtUp: true,
-      supports: () => true,
       machine: { roster: new Map([['default', { peerURLs: [listed] }]]) },
       command() {
         isPublished = true;

@@ -36,7 +36,6 @@ function setUp(electionMs = 1000) {
     thresholds: {},
     machine,
     query: (read: () => void) => read(),
-    supports: () => false,
     corruptionOf: () => null,
     replica: {
       status: () => status,
@@ -223,7 +222,7 @@ test('quota warnings and alarms are reported until their cause is gone', async (
   assert.equal(await openAt(74), '');
   machine.roster = new Roster({ members: [], removed: [], corrupt: ['b'] });
   assert.equal(await openAt(0), 'alarm:CORRUPT');
-  assert.match(problems.open[0]?.remedy ?? '', /as soon as all members and learners/);
+  assert.match(problems.open[0]?.remedy ?? '', /It then replaces itself$/);
 });
 
 test('a corrupt member, a learner and a stalled member are reported as not healthy', async () => {

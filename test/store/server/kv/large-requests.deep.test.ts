@@ -11,7 +11,7 @@ deepTest('a 30 MB value is replicated to all members, and survives a restart', a
     for (;;) {
       const response = await post(port, path, { key: 'aw==', ...body });
       if (response.status === 200) return response.body;
-      assert.match(String(response.body['message']), /timed out|leader|not capable/);
+      assert.match(String(response.body['message']), /timed out|leader/);
     }
   };
   for (const port of members.ports) await postUntilOk(port, 'kv/put', { value });

@@ -30,7 +30,6 @@ import { keyspaceInMemory } from '../../mvcc/in-memory.ts';
 import { compareOf, operationOf, putOf, rangeOf, txnOf } from '../../mvcc/requests.ts';
 import { MachineInMemory } from '../machine-in-memory.ts';
 import { ModelService } from '../model-service.ts';
-import { raiseLevelCommand } from '../raise-level.ts';
 import { randomOperation, randomRevision } from '../random-requests.ts';
 
 const types = {
@@ -226,7 +225,6 @@ test('random KV requests to an on-disk store get the same responses as from a re
     const state = new MemberState(new MemoryDisk(), { shortKeys: 2 });
     const { machine } = state;
     await state.open(null);
-    await new Service(machine).apply(raiseLevelCommand);
     await run(seed, machine);
     await state.close();
   }

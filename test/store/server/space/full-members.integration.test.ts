@@ -205,17 +205,11 @@ test('puts are rejected while the quorum depends on a voter with a full disk', a
   await load.untilPutAccepted();
 });
 
-test('at feature level 0, a deletion too large for the disk is rejected, and deleting in batches succeeds as advised', async () => {
-  const { first, load } = await startCluster(2, 2000, [], 3);
-  assert.equal(memberAt(first).machine.roster.level, 0);
+test('a full cluster accepts the deletion of all keys while an initial member has never started', async () => {
+  const { load } = await startCluster(2, 2000, [], 3);
   const fullBytes = await load.fill(1);
-  await assert.rejects(load.delete(1), /delete fewer keys at a time, and compact after each batch/);
+  await load.freeSpace(1);
   await load.check();
-  while (load.first < load.end) {
-    await load.delete(Math.min(1, 3 / (load.end - load.first)));
-    await load.compact();
-  }
-  await load.untilPutAccepted();
   assert.ok((await load.fill(1)) > 0.8 * fullBytes);
 });
 

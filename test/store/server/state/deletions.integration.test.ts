@@ -13,7 +13,6 @@ import { MemoryDisk } from '../../../persistence/memory-disk.ts';
 import { isDeep } from '../../../support/tiers.ts';
 import { keyspaceInMemory } from '../../mvcc/in-memory.ts';
 import { compareOf, operationOf, putOf, rangeOf, txnOf } from '../../mvcc/requests.ts';
-import { raiseLevelCommand } from '../raise-level.ts';
 import { visibleState } from '../store-commands.ts';
 
 type Operation = ReturnType<typeof operationOf>;
@@ -46,7 +45,6 @@ class MachinePair {
   static async start(): Promise<MachinePair> {
     const pair = new MachinePair();
     await pair.#state.open(null);
-    await pair.apply(raiseLevelCommand);
     await pair.apply(txn(Array.from({ length: 100 }, (_, at) => put(`k${100 + at}`))));
     return pair;
   }

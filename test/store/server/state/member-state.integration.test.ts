@@ -17,6 +17,7 @@ import { commandKinds, commandOf } from '../../../../src/store/server/machine/co
 import { StoreMachine } from '../../../../src/store/server/machine/store-machine.ts';
 import { MemberState } from '../../../../src/store/server/state/member-state.ts';
 import { newestFormat } from '../../../../src/store/server/state/records.ts';
+import { defaultThresholds } from '../../../../src/store/tuning/thresholds.ts';
 import { MemoryDisk } from '../../../persistence/memory-disk.ts';
 import { repositoryFile } from '../../../support/process.ts';
 import { isDeep } from '../../../support/tiers.ts';
@@ -74,12 +75,14 @@ async function open(
 async function run(seed: number, steps: number): Promise<void> {
   const random = createRandom(seed);
   const randomCacheBytes = (): number => [0, 50_000, 1e9][nextInteger(random, 0, 3)] as number;
-  const inMemory = new StoreMachine(keyspaceInMemory);
+  // The reference keeps values with their keys, and defers no deletion, as 0.7.0 does below feature level 5.
+  const never = Number.POSITIVE_INFINITY;
+  const plain = { ...defaultThresholds, apartBytes: never, shortKeys: never, shortBytes: never };
+  const inMemory = new StoreMachine(() => keyspaceInMemory(plain));
   const log: Uint8Array[] = [raiseLevelCommand];
   let disk = new MemoryDisk();
   let saved: SavedSnapshot | null = null;
   let [state, machine] = await open(disk, null, randomCacheBytes());
-  // `inMemory` stays at feature level 0, so it never stores values separately from their keys.
   await apply(machine, log);
   const applyToBoth = async (commands: readonly Uint8Array[], step?: number): Promise<void> => {
     log.push(...commands);

@@ -10,7 +10,6 @@ import { KeyCounts } from '../../../../src/store/server/state/key-counts.ts';
 import { MemberState } from '../../../../src/store/server/state/member-state.ts';
 import { MemoryDisk } from '../../../persistence/memory-disk.ts';
 import { rangeOf } from '../../mvcc/requests.ts';
-import { raiseLevelCommand } from '../raise-level.ts';
 
 for (const wrongCount of [0, 1_000_000]) {
   test(`range reads and deletions stay correct even if every cached key count is ${wrongCount}`, async (t) => {
@@ -30,7 +29,6 @@ for (const wrongCount of [0, 1_000_000]) {
       const { more } = await stepByStep(steps, () => null);
       return [keys, more];
     };
-    await apply(raiseLevelCommand);
     for (const key of 'abc') await apply(commandOf(commandKinds.put, putRequest.encode({ key })));
     assert.deepEqual(await list(2), ['ab', true]);
     assert.deepEqual(await list(3), ['abc', false]);

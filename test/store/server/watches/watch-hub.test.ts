@@ -18,7 +18,6 @@ import { MemoryDisk } from '../../../persistence/memory-disk.ts';
 import { isDeep } from '../../../support/tiers.ts';
 import { keyspaceInMemory } from '../../mvcc/in-memory.ts';
 import { MachineInMemory } from '../machine-in-memory.ts';
-import { raiseLevelCommand } from '../raise-level.ts';
 import { createHub, notifyHub, turn, WatchingClient } from '../watching-client.ts';
 
 class Member {
@@ -278,10 +277,7 @@ test('many megabytes of watch events are delivered in several steps, not all at 
     await machine.prepare();
     for (const command of commands) machine.apply(command);
   };
-  await apply([
-    raiseLevelCommand,
-    commandOf(commandKinds.put, putRequest.encode({ key: 'other' })),
-  ]);
+  await apply([commandOf(commandKinds.put, putRequest.encode({ key: 'other' }))]);
   const client = new WatchingClient('a', 'b');
   client.moveTo(hub);
   const put = putRequest.encode({ key: 'a', value: 'v'.repeat(500_000) });
@@ -323,7 +319,6 @@ test('up-to-date watches look up previous values only if they requested them', a
     void machine.apply(
       commandOf(commandKinds.put, putRequest.encode({ key, value: key.repeat(2000) })),
     );
-  machine.apply(raiseLevelCommand);
   for (const key of ['a', 'b']) put(key);
   const seen: KeyEvent[] = [];
   const client = new WatchingClient('a', 'b');
@@ -357,11 +352,7 @@ test('a previous value that cannot be read synchronously neither crashes the pro
   const client = new WatchingClient('a', 'b');
   client.moveTo(hub);
   Object.assign(client.watch as Watch, { wants: () => 'previous' });
-  for (const command of [
-    raiseLevelCommand,
-    commandOf(commandKinds.put, put),
-    commandOf(commandKinds.put, put),
-  ])
+  for (const command of [commandOf(commandKinds.put, put), commandOf(commandKinds.put, put)])
     machine.apply(command);
   const views = machine.keyspace.versions.view();
   const values = { ...views.values, get: () => Promise.reject(new Error('EIO')) };

@@ -1,18 +1,19 @@
-/** Compatibility of this version with the nodes, directories and backups of 0.5.0 to 0.7.0. */
+/** Compatibility of this version with the nodes of the previous release, and the stored data of all releases. */
 
 import assert from 'node:assert/strict';
+import { existsSync, readFileSync } from 'node:fs';
 import { rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import * as current from '../../src/library/index.ts';
 import { eventLoopClock, until } from '../cluster/transport/tcp-helpers.ts';
-import { earlierLibrary, releases } from '../store/server/earlier-version.ts';
+import { earlierLibrary, oldestPeer, releases } from '../store/server/earlier-version.ts';
 import { Sum, type SumNode } from './cluster.ts';
 import { longTimeout, TcpCluster } from './tcp-cluster.ts';
 
 const earlier = await earlierLibrary(releases['0.5.0']);
 const previous = await earlierLibrary(releases['0.6.0']);
-const latest = await earlierLibrary(releases['0.7.0']);
+const latest = await earlierLibrary(oldestPeer);
 
 /** Keeps a note for each command, and returns the command's version. */
 class Notes {
@@ -39,49 +40,103 @@ class Notes {
 const options = () => ({ machine: () => new Notes(), machineVersion: 2 });
 const note = { text: 'a' };
 
-for (const [version, library] of Object.entries({
-  '0.5.0': earlier,
-  '0.6.0': previous,
-  '0.7.0': latest,
-})) {
-  test(`nodes of ${version} can be upgraded one at a time, and downgraded again`, async (t) => {
-    const divergences: current.Divergence[] = [];
-    const overrides = {
-      settings: { snapshotEntries: 12 },
-      observer: { onDiverged: (divergence: current.Divergence) => divergences.push(divergence) },
+for (const [version, commit] of Object.entries(releases)) {
+  test(`a stopped cluster of ${version} starts with the same state, and has an identity`, async (t) => {
+    const machine = () => {
+      const notes = new Notes();
+      return Object.assign(notes, {
+        query: () => notes.notes.map(({ text }) => text).join(),
+      }) as Omit<Notes, 'query'> & { query(): string | number };
     };
-    const cluster = new TcpCluster(t, options);
-    cluster.library = library;
-    await cluster.bootstrap(note, overrides);
-    await until(
-      'all nodes have reported machine version 2',
-      () => cluster.nodeOf('a').commandVersion === 2,
-    );
+    const cluster = new TcpCluster(t, () => ({ machine }));
+    cluster.library = await earlierLibrary(commit);
+    await cluster.bootstrap(note);
+    // Node a will start from a snapshot and the log after it, and the others from the log alone.
+    const node = await cluster.start('a', { settings: { snapshotEntries: 10 } });
+    const texts = Array.from({ length: 25 }, (_, at) => `note ${at}`);
+    for (const text of texts) await node.command({ text }, longTimeout);
+    await until('a has taken a snapshot', () => node.status().snapshotIndex > 0);
+    for (const id of 'abc') await cluster.nodeOf(id).stop();
+
     cluster.library = current;
-    for (const id of 'abc') {
-      const node = await cluster.start(id, overrides);
-      assert.equal(await node.command(note, longTimeout), 2);
-      // Wait long enough for nodes of the two releases to compare their states.
-      await new Promise<void>((resolve) => eventLoopClock.after(7000, resolve));
-    }
-    cluster.library = library;
-    const downgraded = await cluster.start('a', overrides);
-    assert.equal(await downgraded.query(null, longTimeout), 6);
-    assert.deepEqual(divergences, []);
+    for (const id of 'abc') await cluster.start(id);
+    await cluster.nodeOf('b').command({ text: 'last' }, longTimeout);
+    const expected = ['a', 'a', 'a', ...texts, 'last'].join();
+    for (const id of 'abc')
+      assert.equal(await cluster.nodeOf(id).query(null, longTimeout), expected);
+    const hasIdentity = (id: string): boolean => {
+      const file = join(cluster.root, id, 'cluster.json');
+      return existsSync(file) && JSON.parse(readFileSync(file, 'utf8')).state.cluster !== null;
+    };
+    await until('all nodes have saved the cluster ID', () => [...'abc'].every(hasIdentity));
+    assert.equal(new Set([...'abc'].map((id) => cluster.clusterIdOf(id))).size, 1);
   });
 }
 
+for (const version of ['0.1.0', '0.2.0', '0.3.0', '0.4.0'] as const) {
+  test(`a node rejects peers of ${version}, and reports how to upgrade`, async (t) => {
+    const cluster = new TcpCluster(t, () => ({ machine: () => new Notes() }));
+    const library = await earlierLibrary(releases[version]);
+    cluster.library = library;
+    await cluster.bootstrap(note);
+    const { addresses } = cluster;
+    const reasons = { sent: [] as string[], received: [] as string[] };
+    const onRefused = (_: string, reason: string): void => void reasons.received.push(reason);
+    const onTurnedAway = (_: unknown, reason: string): void => void reasons.sent.push(reason);
+    await cluster.start('b', {
+      network: new library.TcpNetwork({ addresses, observer: { onRefused } }),
+    });
+    cluster.library = current;
+    await cluster.start('a', {
+      network: new current.TcpNetwork({ addresses, observer: { onTurnedAway } }),
+    });
+    const hasAdvice = (reason: string): boolean =>
+      reason.includes('upgrade all nodes to 0.7.0 first');
+    await until('a reports the rejection', () => reasons.sent.some(hasAdvice));
+    // The hello frame of 0.2.0 looks like that of a node without a data directory, so only its welcome is rejected.
+    if (version !== '0.2.0')
+      await until('b receives the reason', () => reasons.received.some(hasAdvice));
+    assert.equal(await cluster.nodeOf('b').query(null, longTimeout), 3);
+  });
+}
+
+test('nodes of 0.7.0 can be upgraded one at a time, and downgraded again', async (t) => {
+  const divergences: current.Divergence[] = [];
+  const overrides = {
+    settings: { snapshotEntries: 12 },
+    observer: { onDiverged: (divergence: current.Divergence) => divergences.push(divergence) },
+  };
+  const cluster = new TcpCluster(t, options);
+  cluster.library = latest;
+  await cluster.bootstrap(note, overrides);
+  await until(
+    'all nodes have reported machine version 2',
+    () => cluster.nodeOf('a').commandVersion === 2,
+  );
+  cluster.library = current;
+  for (const id of 'abc') {
+    const node = await cluster.start(id, overrides);
+    assert.equal(await node.command(note, longTimeout), 2);
+    // Wait long enough for nodes of the two releases to compare their states.
+    await new Promise<void>((resolve) => eventLoopClock.after(7000, resolve));
+  }
+  cluster.library = latest;
+  const downgraded = await cluster.start('a', overrides);
+  assert.equal(await downgraded.query(null, longTimeout), 6);
+  assert.deepEqual(divergences, []);
+});
+
 for (const [leader, upgraded] of [
   ['an upgraded', 'ac'],
-  ['a 0.6.0', 'c'],
+  ['a 0.7.0', 'c'],
 ] as const) {
   test(`a wiped voter rejoins during an upgrade, under ${leader} leader`, async (t) => {
     const cluster = new TcpCluster(t, () => ({ ...options(), rejoinAs: 'voter' as const }));
-    cluster.library = previous;
+    cluster.library = latest;
     await cluster.bootstrap(note);
     await cluster.nodeOf('c').stop();
     await rm(join(cluster.root, 'c'), { recursive: true });
-    cluster.library = upgraded.includes('a') ? current : previous;
+    cluster.library = upgraded.includes('a') ? current : latest;
     const preferred = await cluster.start('a', { settings: { priority: 1 } });
     await until('a leads', () => preferred.leader === 'a');
     cluster.library = current;
@@ -122,7 +177,9 @@ test('a node that halted under 0.5.0 because its snapshot listed items in a diff
   const stopping = await cluster.start('c', reversed);
   await cluster.nodeOf('a').command({ text: 'b' }, longTimeout);
   assert.match(`${await stopping.stopped}`, /different states/);
+  for (const id of 'ab') await cluster.nodeOf(id).stop();
   cluster.library = current;
+  for (const id of 'ab') await cluster.start(id);
   assert.equal(await (await cluster.start('c', reversed)).query(null, longTimeout), 4);
 });
 

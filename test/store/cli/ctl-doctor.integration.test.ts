@@ -6,7 +6,7 @@ import { formatResult, resultOf } from '../../../src/store/cli/ctl/doctor.ts';
 import { run } from '../../support/process.ts';
 import { deepTest } from '../../support/tiers.ts';
 import { listing, threeReports, unreachable } from '../server/doctor/reports.ts';
-import { earlierVersion } from '../server/earlier-version.ts';
+import { earlierVersion, releases } from '../server/earlier-version.ts';
 import { Members, post, program } from '../server/members.ts';
 
 const ctl = (endpoints: string, ...args: readonly string[]): ReturnType<typeof run> =>
@@ -65,19 +65,15 @@ deepTest(
   },
 );
 
-deepTest('ctl doctor falls back to the Status RPC for 0.2.0 members', async () => {
-  const earlier = await earlierVersion();
-  const members = await Members.start(3, [], earlier);
-  const first = `127.0.0.1:${members.ports[0]}`;
-  assert.equal(await untilDoctorShows(/3 of 3 voters.*only partly checked/s, first), 0);
-  await members.kill(2, 'SIGTERM');
-  members.program = program;
-  await members.restart(2);
-  assert.equal(
-    await untilDoctorShows(/^The cluster works.*different versions.*n0 and n1 run 0\.2\.0/s, first),
-    1,
-  );
-});
+deepTest(
+  'ctl doctor falls back to the Status RPC for a server without the doctor RPC',
+  async () => {
+    const earlier = await earlierVersion(releases['0.2.0']);
+    const members = await Members.start(3, [], earlier);
+    const first = `127.0.0.1:${members.ports[0]}`;
+    assert.equal(await untilDoctorShows(/3 of 3 voters.*only partly checked/s, first), 0);
+  },
+);
 
 test('ctl doctor does not report a failing endpoint separately if the member at that endpoint is reported as down', () => {
   const failures = ['h3:2379', 'typo:2379'].map(

@@ -10,7 +10,7 @@ import { build } from 'esbuild';
 import type * as library from '../../../src/library/index.ts';
 import { repositoryFile } from '../../support/process.ts';
 
-/** The commits of the releases that tests run beside this version. Add each new release here. */
+/** The commits of the releases whose stored data this version must open. Add each new release here. */
 export const releases = {
   '0.1.0': '020f42925c0136579f284c8c17ab198c968803d3',
   '0.2.0': '17dfbf5cee97d69f67fd17069ca7d0252be91ac5',
@@ -21,8 +21,8 @@ export const releases = {
   '0.7.0': 'cca26efe8290ff075382fa05567454171de7aaa8',
 } as const;
 
-/** The feature level of release 0.2.0, which is lower than this version's. */
-export const earlierLevel = 2;
+/** The oldest release that can share a cluster with this version. */
+export const oldestPeer: string = releases['0.7.0'];
 
 const root = repositoryFile('');
 const hasReleaseCommits = Object.values(releases).every(
@@ -33,13 +33,15 @@ const shallowCloneMessage =
   'the clone lacks the commits of earlier releases: run `git fetch --unshallow`';
 
 /** Builds an earlier release, and resolves to the path of its executable. The build is deleted after the tests. */
-export async function earlierVersion(commit: string = releases['0.2.0']): Promise<string> {
+export async function earlierVersion(commit: string): Promise<string> {
   return join(await buildRelease(commit, { raftwright: 'src/main.ts' }), 'bin/raftwright');
 }
 
 /** Imports the `raftwright` entry point of an earlier version. */
 export async function earlierLibrary(commit: string): Promise<typeof library> {
-  const directory = await buildRelease(commit, { library: 'src/library/index.ts' });
+  const { status } = spawnSync('git', ['cat-file', '-e', `${commit}:src/library`], { cwd: root });
+  const folder = status === 0 ? 'library' : 'embedding';
+  const directory = await buildRelease(commit, { library: `src/${folder}/index.ts` });
   return import(pathToFileURL(join(directory, 'dist/programs/library.js')).href);
 }
 

@@ -1,98 +1,153 @@
-/** Upgrades a cluster from an earlier release, one member at a time, while clients write. */
+/** Upgrades a cluster from the previous release, one member at a time. Older releases are rejected. */
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { earlierVersion, releases } from './earlier-version.ts';
-import { Members, post, program } from './members.ts';
+import { maxSupportedLevel } from '../../../src/store/server/config/version.ts';
+import {
+  assertSameKeys,
+  base64,
+  call,
+  idsAt,
+  levelAt,
+  makeLeader,
+  revisionOf,
+  writeRound,
+} from './compare-members.ts';
+import { earlierVersion, oldestPeer, releases } from './earlier-version.ts';
+import { Members, program } from './members.ts';
+import { Writers } from './writers.ts';
 
-const base64 = (value: string): string => Buffer.from(value).toString('base64');
+const earlier = await earlierVersion(oldestPeer);
+const manySnapshots = ['--snapshot-count', '5', '--keys-in-memory-bytes', '0'];
 
-type Body = { readonly [name: string]: unknown };
-
-/** Sends a request to a member, retrying until it succeeds. */
-async function call(port: number | undefined, path: string, request: object): Promise<Body> {
-  for (;;) {
-    const { status, body } = await post(port, path, request);
-    if (status === 200 || /compacted/.test(String(body['message']))) return body;
-    assert.match(String(body['message']), /timed out|no leader|leader changed|deadline/, path);
-  }
+/** A member's database size, once it has applied all writes and collected its garbage. */
+async function databaseSizeAt(port: number): Promise<unknown> {
+  await call(port, 'kv/range', { key: base64('z') });
+  await call(port, 'maintenance/defragment', {});
+  return (await call(port, 'maintenance/status', {}))['dbSize'];
 }
 
-/**
- * Writes data whose size the two versions calculate differently: small keys, a deferred deletion, and a value that is
- * never visible to reads.
- */
-async function write(port: number | undefined, round: number): Promise<void> {
-  for (let from = 0; from < 1500; from += 100) {
-    const keys = Array.from({ length: 100 }, (_, at) => base64(`${round}/${1000 + from + at}`));
-    await call(port, 'kv/txn', { success: keys.map((key) => ({ requestPut: { key } })) });
+test('a rolling upgrade and a rollback lose no writes, and keep the cluster and member IDs', async () => {
+  const members = await Members.start(3, ['--snapshot-count', '50'], earlier);
+  const ids = await idsAt(members.ports);
+  const writers = new Writers(members.ports);
+  const steps = [
+    [0, program],
+    [1, program],
+    [1, earlier],
+    [1, program],
+    [2, program],
+  ] as const;
+  for (const [at, next] of steps) {
+    await writers.waitForWrites();
+    await members.kill(at, 'SIGTERM');
+    await writers.waitForWrites();
+    members.program = next;
+    await members.restart(at);
   }
-  const range = { key: base64(`${round}/1100`), rangeEnd: base64(`${round}0`) };
-  const { header } = await call(port, 'kv/deleterange', range);
-  const requestPut = { key: base64('z'), value: base64('v'.repeat(5000)) };
-  const requestDeleteRange = { key: base64('z'), rangeEnd: base64('\0') };
-  await call(port, 'kv/txn', { success: [{ requestPut }, { requestDeleteRange }] });
-  if (round % 2 === 1)
-    await call(port, 'kv/compaction', { revision: (header as Body)['revision'] });
-}
+  await writers.waitForWrites();
+  await writers.stopAndVerify();
+  assert.deepEqual(await idsAt(members.ports), ids);
+});
 
-/** Returns a field of each member's response, once the member has applied all writes. */
-function fieldOfEachMember(members: Members, path: string, field: string): Promise<unknown[]> {
-  const readField = async (port: number): Promise<unknown> => {
-    await call(port, 'kv/range', { key: base64('z') });
-    await call(port, 'maintenance/defragment', {});
-    return (await call(port, path, {}))[field];
+test('no member diverges during a rolling upgrade, and all report the same database size afterwards', async () => {
+  const members = await Members.start(3, manySnapshots, earlier);
+  const { ports } = members;
+  members.setFlags(1, '--keys-in-memory-bytes', '100000000');
+  let round = 0;
+  /** Restarts a member with the executable `next`, after enough missed writes that it needs a snapshot. */
+  const restart = async (at: number, next: string): Promise<void> => {
+    await members.kill(at);
+    await writeRound(ports[(at + 1) % 3], round++);
+    members.program = next;
+    await members.restart(at);
+    await writeRound(ports[at], round++);
+    await assertSameKeys(ports);
   };
-  return Promise.all(members.ports.map(readField));
-}
+  await writeRound(ports[0], round++);
+  await restart(0, program);
+  await restart(1, program);
+  // The earlier release reads a snapshot of this version.
+  await restart(2, earlier);
+  await restart(2, program);
 
-for (const version of ['0.3.0', '0.5.0', '0.7.0'] as const) {
-  test(`no member diverges during a rolling upgrade from ${version}, and all report the same database size afterwards`, async () => {
-    const earlier = await earlierVersion(releases[version]);
-    const flags = ['--snapshot-count', '5', '--keys-in-memory-bytes', '0'];
-    const members = await Members.start(3, flags, earlier);
-    members.setFlags(1, '--keys-in-memory-bytes', '100000000');
-    let round = 0;
-    /** Restarts a member with the executable `next`, after enough missed writes that it needs a snapshot. */
-    const restart = async (at: number, next: string): Promise<void> => {
-      await members.kill(at);
-      await write(members.ports[(at + 1) % 3], round++);
-      members.program = next;
-      await members.restart(at);
-      await write(members.ports[at], round++);
-      assert.equal(new Set(await fieldOfEachMember(members, 'maintenance/hashkv', 'hash')).size, 1);
-    };
-    await write(members.ports[0], round++);
-    await restart(0, program);
-    await restart(1, program);
-    // The earlier release reads a snapshot of this version.
-    await restart(2, earlier);
-    await restart(2, program);
+  const deleted = await call(ports[0], 'kv/deleterange', { key: base64('large') });
+  await call(ports[0], 'kv/compaction', { revision: revisionOf(deleted) });
+  const size = String(100 * round * (6 + 40));
+  assert.deepEqual(await Promise.all(ports.map(databaseSizeAt)), [size, size, size]);
+});
 
-    const { header } = await call(members.ports[0], 'kv/deleterange', { key: base64('0/1000') });
-    await call(members.ports[0], 'kv/compaction', { revision: (header as Body)['revision'] });
-    const size = String((100 * round - 1) * (6 + 40));
-    assert.deepEqual(await fieldOfEachMember(members, 'maintenance/status', 'dbSize'), [
-      size,
-      size,
-      size,
-    ]);
+test('a cluster that is at feature level 0, because a member has never started, can be upgraded one member at a time', async () => {
+  const members = await Members.unstarted(5, manySnapshots);
+  const running = members.ports.slice(0, 4);
+  const [first, second] = running;
+  members.program = earlier;
+  await Promise.all(running.map((_, at) => members.restart(at)));
+  await writeRound(first, 0);
+
+  // While the earlier release leads, the level stays 0, but the upgraded member batches and defers deletions.
+  await members.kill(1);
+  members.program = program;
+  await members.restart(1);
+  await makeLeader(running);
+  const writers = new Writers(running.slice(1, 2));
+  // Round 1 would delete keys of the writers.
+  await writeRound(second, 2);
+  await writeRound(second, 3);
+  await writers.stopAndVerify();
+  await assertSameKeys(running);
+  assert.equal(await levelAt(first), 0);
+
+  // The earlier release continues from such a state, still at level 0.
+  await members.kill(1);
+  members.program = earlier;
+  await members.restart(1);
+  await writeRound(second, 4);
+  await assertSameKeys(running);
+  assert.equal(await levelAt(second), 0);
+
+  // An upgraded leader raises the level without the absent member.
+  await members.kill(0);
+  members.program = program;
+  await members.restart(0);
+  await makeLeader(running);
+  while ((await levelAt(second)) !== maxSupportedLevel);
+  await writeRound(first, 5);
+  members.program = earlier;
+  await members.restart(4);
+  await assertSameKeys(members.ports);
+  assert.equal(new Set(await Promise.all(members.ports.map(databaseSizeAt))).size, 1);
+});
+
+for (const version of ['0.2.0', '0.3.0', '0.6.0'] as const) {
+  test(`this version and members of ${version} both log how to upgrade, and the old majority keeps serving`, async () => {
+    const tooOld = await earlierVersion(releases[version]);
+    const members = await Members.start(3, [], tooOld);
+    await members.kill(0, 'SIGTERM');
+    members.program = program;
+    const advice =
+      /version 0\.6\.0 or older.*upgrade all nodes to 0\.7\.0 first, or stop all nodes/;
+    await members.restart(0, advice);
+    await members.untilLogged(1, advice);
+    await writeRound(members.ports[1], 0);
+    assert.doesNotMatch(members.logOf(0), /ready to serve client requests/);
+    // The rejected upgrade can be undone.
+    await members.kill(0, 'SIGTERM');
+    members.program = tooOld;
+    await members.restart(0);
+    await assertSameKeys(members.ports);
   });
 }
 
-test('while some members run 0.4.0, lease TTL responses carry a revision, and peer URLs with an IPv6 zone are rejected', async () => {
-  const earlier = await earlierVersion(releases['0.4.0']);
-  const members = await Members.start(3, [], earlier);
-  await members.kill(0);
-  const { ID } = await call(members.ports[1], 'lease/grant', { TTL: 600 });
+test('a new member whose version is too old logs that, and does not become a voter', async () => {
+  const members = await Members.start(1);
+  members.program = await earlierVersion(releases['0.6.0']);
+  await members.add(/upgrade all nodes to 0\.7\.0 first/);
+  // If the old member had become a voter, the cluster would lack a quorum for these writes.
+  const writers = new Writers(members.ports.slice(0, 1));
+  await writers.waitForWrites();
+  await members.kill(1);
   members.program = program;
-  await members.restart(0);
-  const revisionOf = ({ header }: Body): unknown => (header as Body)['revision'];
-  const written = await call(members.ports[0], 'kv/put', { key: base64('k'), lease: ID });
-  const time = await call(members.ports[0], 'lease/timetolive', { ID });
-  assert.deepEqual([time['grantedTTL'], revisionOf(time)], ['600', revisionOf(written)]);
-
-  const added = { peerURLs: ['http://[fe80::1%25lo]:2380'], isLearner: true };
-  const { body } = await post(members.ports[0], 'cluster/member/add', added);
-  assert.equal(body['message'], 'etcdserver: not capable');
+  await members.restart(1);
+  await writers.stopAndVerify();
 });

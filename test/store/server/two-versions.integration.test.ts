@@ -1,39 +1,13 @@
-/** All peer messages, exchanged between this version and 0.2.0. */
+/** All peer messages, exchanged between this version and the previous release. */
 
 import assert from 'node:assert/strict';
+import { rmSync } from 'node:fs';
 import { test } from 'node:test';
-import { earlierVersion } from './earlier-version.ts';
+import { assertSameKeys, type Body, base64, call, makeLeader } from './compare-members.ts';
+import { earlierVersion, oldestPeer } from './earlier-version.ts';
 import { Members, post, program } from './members.ts';
 
-const base64 = (value: string): string => Buffer.from(value).toString('base64');
-
-/** Sends a request to a member, retrying until it succeeds. */
-async function call(
-  port: number | undefined,
-  path: string,
-  request: object,
-  token?: string,
-): Promise<{ readonly [name: string]: unknown }> {
-  for (;;) {
-    const { status, body } = await post(port, path, request, token);
-    // An "already exists" error counts as success, because an earlier attempt at this request may have been applied.
-    if (status === 200 || /already/.test(String(body['message']))) return body;
-    const transient = /timed out|no leader|leader changed|deadline|future revision/;
-    assert.match(String(body['message']), transient, path);
-  }
-}
-
-/** Makes the first of these running members the leader. */
-async function makeLeader(ports: readonly number[]): Promise<void> {
-  for (;;) {
-    const { body } = await post(ports[0], 'maintenance/status', {});
-    const { member_id: targetID } = body['header'] as { member_id: string };
-    if (body['leader'] === targetID) return;
-    for (const port of ports) {
-      await post(port, 'maintenance/transfer-leadership', { targetID });
-    }
-  }
-}
+const earlier = await earlierVersion(oldestPeer);
 
 /** Reads a member's metric, summed over all its series. */
 async function metric(port: number | undefined, name: string): Promise<number> {
@@ -50,6 +24,7 @@ async function sendAllCommandKinds([port, other]: readonly number[]): Promise<vo
   const { ID } = await call(port, 'lease/grant', { TTL: 100 });
   await call(port, 'kv/put', { ...put, lease: ID });
   await call(port, 'lease/keepalive', { ID });
+  assert.equal((await call(port, 'lease/timetolive', { ID }))['grantedTTL'], '100');
   await call(port, 'lease/revoke', { ID });
   await call(port, 'kv/deleterange', { key: base64('a') });
   await call(port, 'kv/compaction', { revision: 3 });
@@ -65,18 +40,29 @@ async function sendAllCommandKinds([port, other]: readonly number[]): Promise<vo
   await call(port, 'auth/disable', {}, token);
 }
 
-for (const isEarlierLeader of [true, false]) {
-  const leader = isEarlierLeader ? 'the earlier version' : 'this version';
-  test(`members of two versions interoperate, led by ${leader}`, async () => {
-    const earlier = await earlierVersion();
-    const members = await Members.start(3, ['--snapshot-count', '50'], earlier);
-    members.program = program;
-    for (const at of isEarlierLeader ? [1, 2] : [0]) {
-      await members.kill(at, 'SIGTERM');
-      await members.restart(at);
-    }
-    const [first, ...others] = members.ports;
-    await makeLeader(members.ports);
+/** Bootstraps a cluster in which the first member leads, and runs another version than the other two. */
+async function startMixed(
+  leader: string,
+  follower: string,
+  flags: readonly string[],
+): Promise<Members> {
+  const members = await Members.unstarted(3, flags);
+  const start = (executable: string, at: number): Promise<void> => {
+    members.program = executable;
+    return members.restart(at);
+  };
+  await Promise.all([leader, follower, follower].map(start));
+  await makeLeader(members.ports);
+  return members;
+}
+
+for (const [name, leader, follower] of [
+  ['the previous release', earlier, program],
+  ['this version', program, earlier],
+] as const) {
+  test(`members of two versions bootstrap a cluster and interoperate, led by ${name}`, async () => {
+    const members = await startMixed(leader, follower, ['--snapshot-count', '50']);
+    const [, ...others] = members.ports;
     await sendAllCommandKinds(others);
 
     await members.kill(2);
@@ -90,18 +76,26 @@ for (const isEarlierLeader of [true, false]) {
     }
     // The snapshot should come from the other version.
     await makeLeader(running);
-    members.program = isEarlierLeader ? program : earlier;
     await members.restart(2);
     await call(others[1], 'kv/range', { key: base64('c') });
     assert.ok((await metric(others[1], 'raft_snapshots_installed_total{result="installed"}')) > 0);
 
     await members.add();
-    const { body } = await post(first, 'maintenance/hashkv', {});
-    for (const port of members.ports) {
-      const request = { revision: body['hash_revision'] };
-      // Compare as strings, because the earlier version encodes the hash as a JSON string.
-      const { hash } = await call(port, 'maintenance/hashkv', request);
-      assert.equal(String(hash), String(body['hash']));
-    }
+    await assertSameKeys(members.ports);
+  });
+
+  test(`a wiped member of the other version rejoins as a voter, led by ${name}`, async () => {
+    const members = await startMixed(leader, follower, ['--rejoin']);
+    const [port] = members.ports;
+    await call(port, 'kv/put', { key: base64('a'), value: base64('b') });
+    await members.kill(2);
+    rmSync(members.dataOf(2), { recursive: true });
+    await members.restart(2, /has replaced its previous incarnation/);
+    const voterCount = async (): Promise<number> => {
+      const listed = (await call(port, 'cluster/member/list', {}))['members'] as Body[];
+      return listed.filter(({ isLearner }) => !isLearner).length;
+    };
+    while ((await voterCount()) < 3);
+    await assertSameKeys(members.ports);
   });
 }

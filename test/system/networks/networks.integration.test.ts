@@ -73,9 +73,9 @@ const catchesUp =
       }),
     );
 
-const release = await earlierVersion(releases['0.3.0']);
+const release = await earlierVersion(releases['0.7.0']);
 
-/** Member 1 runs 0.3.0, which is not tuned for these networks. It must follow without disrupting the others. */
+/** Member 1 runs the previous release. It must follow without disrupting the others. */
 const mixedVersions: Body = (t, size, link) =>
   Cluster.with({ size, link, programs: [serveCommand, [release, 'serve']] }, (cluster) =>
     withStableLeader(t, cluster, link, async () => {
@@ -112,7 +112,7 @@ describe('the store on slow networks', { concurrency: 7, skip: emulatorSkipReaso
     (_, size, link) => Cluster.with({ size, link }, failOver),
   );
   testOnNetworks(
-    'a 0.3.0 member follows without disrupting the cluster',
+    'a 0.7.0 member follows without disrupting the cluster',
     [[3, 'far']],
     mixedVersions,
   );

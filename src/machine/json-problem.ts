@@ -1,8 +1,8 @@
 /**
  * Finds values that JSON would silently change, before they are written.
  *
- * Do not reword these messages. If a command's result cannot be encoded, the library caches the message as the
- * session's result, so it is replicated state and must be identical in all versions.
+ * If a command's result cannot be encoded, the library caches the message as the session's result. So the messages are
+ * replicated state, and nodes of consecutive versions compare them.
  */
 
 import { hasPlainPrototype } from '../common/realm.ts';

@@ -80,7 +80,7 @@ export function reportCommand(args: readonly string[]): number {
 function exportSamples({ samples }: RunRecord, directory: string, path: string): void {
   if (samples === undefined || samples.byNode.size === 0) {
     throw new UsageError(
-      `--openmetrics: ${join(directory, samplesFolder)} has no samples. Only lin-kv and raft-node write them, since version 0.5.0`,
+      `--openmetrics: ${join(directory, samplesFolder)} has no samples. Only lin-kv and raft-node write them`,
     );
   }
   orUsageError('--openmetrics', () => {

@@ -72,7 +72,7 @@ export interface WorkloadResult {
   readonly verdict: 'valid' | 'invalid' | 'unknown';
   /** Human-readable reasons, most severe first; empty when valid. Each names the anomaly and its operations. */
   readonly reasons: readonly string[];
-  /** Statistics to print and to store in results.json. The names are JSON keys, so they must not be reworded. */
+  /** Statistics to print and to store in results.json. The names are its JSON keys. */
   readonly figures: { readonly [name: string]: Json };
   /** The full linearizability result, used to render the counterexample page. Set only by register workloads. */
   readonly linearizability?: CheckResult;

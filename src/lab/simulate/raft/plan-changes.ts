@@ -192,7 +192,9 @@ export function checkNumbers(plan: Plan): void {
 
 /** Returns the shortest list of `--set` overrides that reproduces this plan from its seed. */
 export function listChanges(plan: Plan): readonly string[] {
-  const { seed, nodes, faults } = plan;
+  const { seed, nodes } = plan;
+  // A plan that was saved by an older version may lack fault parameters that were added later.
+  const faults = { ...noFaults, ...plan.faults };
   // Generate the baseline with the same faults and cluster size, because lease reads and other values depend on them.
   const baseline = drawPlan(seed, { nodes, faults });
   return [

@@ -60,7 +60,7 @@ test('a non-linearizable simulation writes a counterexample page, and a later pa
   const { run } = await recordSimulation(5, (event) => {
     if (event.kind === 'invoke' && event.f === 'read') reads.add(event.operation);
     const isRead = event.kind === 'complete' && event.type === 'ok' && reads.has(event.operation);
-    if (!isRead || event.timeMs < 1000 || isAltered) return event;
+    if (!isRead || isAltered) return event;
     isAltered = true;
     return { ...event, value: 99 };
   });

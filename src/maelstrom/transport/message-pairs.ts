@@ -25,7 +25,10 @@ export function answers(response: AnyMessage, request: AnyMessage): boolean {
   }
 }
 
-/** Whether `later` makes `earlier` unnecessary. Both were sent to the same node, in this order. */
+/**
+ * Whether `later` makes `earlier` unnecessary. Both were sent to the same node, in this order. A later response
+ * may still say less than an earlier one, because the network may reorder the requests.
+ */
 export function supersedes(later: AnyMessage, earlier: AnyMessage): boolean {
   if (earlier.kind !== later.kind || !('term' in earlier && 'term' in later)) return false;
   if (earlier.term !== later.term) return false;
@@ -36,19 +39,21 @@ export function supersedes(later: AnyMessage, earlier: AnyMessage): boolean {
     case 'readIndexRequest':
       return true;
     case 'heartbeatResponse':
-      // An unsolicited response has round 0, so it does not confirm what an earlier one did.
-      return later.round !== 0;
+      return earlier.kind === later.kind && later.round >= earlier.round;
     case 'readIndexResponse':
       // A response with a null index is a rejection of just one request, so it does not supersede earlier responses.
-      return later.index !== null;
+      return (
+        earlier.kind === later.kind && later.index !== null && later.sequence >= earlier.sequence
+      );
     case 'appendResponse':
-      return isAccepting(earlier) && isAccepting(later);
+      return (
+        earlier.kind === later.kind &&
+        earlier.result.kind === 'accepted' &&
+        later.result.kind === 'accepted' &&
+        later.result.matchIndex >= earlier.result.matchIndex &&
+        later.round >= earlier.round
+      );
     default:
       return false;
   }
-}
-
-/** Whether the message is a successful append response. A later one covers all earlier ones in the same term. */
-function isAccepting(message: AnyMessage): boolean {
-  return message.kind === 'appendResponse' && message.result.kind === 'accepted';
 }

@@ -13,22 +13,27 @@ import * as timing from './timing/index.ts';
 
 /** Restarts the timer with a new random timeout of at least `electionTicks`. */
 export function resetElectionTimer(state: RaftState<unknown>): void {
-  const { electionTicks, settings, random } = state;
+  const { settings, random } = state;
+  const { electionTicks } = state.timers;
   assert(
     electionTicks >= settings.electionTimeoutTicks.min,
     'an election timeout must not be below the configured minimum',
   );
-  state.electionElapsedTicks = 0;
-  state.electionTimeoutTicks = nextInteger(random, electionTicks, timing.maxElectionTimeout(state));
+  state.timers.electionElapsedTicks = 0;
+  state.timers.electionTimeoutTicks = nextInteger(
+    random,
+    electionTicks,
+    timing.maxElectionTimeout(state),
+  );
 }
 
 /** Advances the timer by one tick, and returns whether it has expired. */
 export function tickElectionTimer(state: RaftState<unknown>): boolean {
-  state.electionElapsedTicks++;
-  return state.electionElapsedTicks >= state.electionTimeoutTicks;
+  state.timers.electionElapsedTicks++;
+  return state.timers.electionElapsedTicks >= state.timers.electionTimeoutTicks;
 }
 
 /** Makes the timer expire at the next tick. */
 export function expireElectionTimer(state: RaftState<unknown>): void {
-  state.electionElapsedTicks = state.electionTimeoutTicks;
+  state.timers.electionElapsedTicks = state.timers.electionTimeoutTicks;
 }

@@ -68,7 +68,7 @@ function createLeader(state: RaftState<unknown>, { matchHints }: Candidate): Lea
     ticksSinceAdapted: 0,
     change: null,
     transfer: null,
-    transferEndTicks: state.ticks,
+    transferEndTicks: state.timers.ticks,
   };
 }
 

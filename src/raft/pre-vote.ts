@@ -27,7 +27,7 @@ import { asTerm } from './types.ts';
  * its first pre-vote in one round trip, however short its timeouts still are.
  */
 export function becomePreCandidate(state: RaftState<unknown>): PreCandidate {
-  state.campaigns++;
+  state.timers.campaigns++;
   resetElectionTimer(state);
   const earlier = state.currentTerm === 0 && state.role.kind === 'preCandidate' ? state.role : null;
   const role: PreCandidate = {
@@ -46,7 +46,10 @@ export function becomePreCandidate(state: RaftState<unknown>): PreCandidate {
 /** Requests pre-votes that are still missing. Each call is a new round, so that responses can be matched to it. */
 export function requestPreVotes(state: RaftState<unknown>, role: PreCandidate): void {
   state.preVoteRound++;
-  recordRoundStart(state.preVoteStarts, { round: state.preVoteRound, ticks: state.ticks });
+  recordRoundStart(state.timers.preVoteStarts, {
+    round: state.preVoteRound,
+    ticks: state.timers.ticks,
+  });
   for (const voter of timing.chooseVoters(state, role)) {
     sendWhenDurable(state, {
       kind: 'preVoteRequest',
@@ -105,12 +108,19 @@ function yieldFirstElection(state: RaftState<unknown>, { round }: PreVoteRequest
  * the follower must wait for the full timeout.
  */
 function detectLeaderStepDown(state: RaftState<unknown>, message: PreVoteRequest): void {
-  const { role, electionTicks, settings } = state;
+  const { role, settings } = state;
+  const { electionTicks } = state.timers;
   if (role.kind !== 'follower' || role.leader !== message.from || settings.leaseReads) return;
   // A request for the current term is stale: the leader sent it before it was elected.
   if (message.term <= state.currentTerm) return;
-  state.leaderHeardTicks = Math.min(state.leaderHeardTicks, state.ticks - electionTicks);
-  state.electionElapsedTicks = Math.max(state.electionElapsedTicks, electionTicks - 1);
+  state.timers.leaderHeardTicks = Math.min(
+    state.timers.leaderHeardTicks,
+    state.timers.ticks - electionTicks,
+  );
+  state.timers.electionElapsedTicks = Math.max(
+    state.timers.electionElapsedTicks,
+    electionTicks - 1,
+  );
 }
 
 /** Records a voter's response to this node's pre-vote. */

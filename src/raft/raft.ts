@@ -63,7 +63,7 @@ import {
   takeRestore,
   takeSnapshot,
 } from './snapshots.ts';
-import type { Follower, RaftState, RaftView } from './state.ts';
+import type { Follower, RaftState, RaftView, Timers } from './state.ts';
 import * as timing from './timing/index.ts';
 import { transferLeadership } from './transfer.ts';
 import {
@@ -257,18 +257,7 @@ function createState<Command>(options: RaftOptions<Command>): RaftState<Command>
     isBehind: false,
     // Nodes start as followers. (Paper 5.2)
     role: createFollower(null),
-    electionElapsedTicks: 0,
-    electionTimeoutTicks: settings.electionTimeoutTicks.max,
-    campaigns: 0,
-    unansweredPreVotes: 0,
-    electionTicks: settings.electionTimeoutTicks.min,
-    links: [],
-    stallTicks: 0,
-    alarmTicks: 0,
-    preVoteStarts: [],
-    ticks: 0,
-    // A node in term 0 has never answered a leader, so no leader's lease depends on this node refusing to vote.
-    leaderHeardTicks: hardState.currentTerm === 0 ? -settings.electionTimeoutTicks.min : 0,
+    timers: createTimers(settings, hardState),
     preVoteRound: firstSequence,
     readSequence: firstSequence,
     random,
@@ -283,6 +272,23 @@ function createState<Command>(options: RaftOptions<Command>): RaftState<Command>
   );
   resetElectionTimer(state);
   return state;
+}
+
+function createTimers(settings: Settings, hardState: HardState): Timers {
+  return {
+    electionElapsedTicks: 0,
+    electionTimeoutTicks: settings.electionTimeoutTicks.max,
+    campaigns: 0,
+    unansweredPreVotes: 0,
+    electionTicks: settings.electionTimeoutTicks.min,
+    links: [],
+    stallTicks: 0,
+    alarmTicks: 0,
+    preVoteStarts: [],
+    ticks: 0,
+    // A node in term 0 has never answered a leader, so no leader's lease depends on this node refusing to vote.
+    leaderHeardTicks: hardState.currentTerm === 0 ? -settings.electionTimeoutTicks.min : 0,
+  };
 }
 
 /** Rebuilds the log from storage. Stored entries that the snapshot covers are kept, to serve lagging followers. */
@@ -375,7 +381,7 @@ function handleInput<Command>(state: RaftState<Command>, input: Input<Command>):
 
 function tick(state: RaftState<unknown>, lateTicks: number): void {
   if (!(lateTicks >= 0)) violated(`lateTicks must be a non-negative number: ${lateTicks}`);
-  state.ticks++;
+  state.timers.ticks++;
   timing.recordStall(state, lateTicks);
   if (state.role.kind === 'follower') tickFollowerReads(state, state.role);
   if (state.role.kind === 'leader') tickLeader(state, state.role, lateTicks);
@@ -386,7 +392,7 @@ function tick(state: RaftState<unknown>, lateTicks: number): void {
 function idleTicksOf(state: RaftState<unknown>, follower: Follower): number {
   // Do not skip ticks while no leader is known, because a sole voter starts its election on the next tick.
   if (follower.leader === null) return 1;
-  const untilTimeout = state.electionTimeoutTicks - state.electionElapsedTicks;
+  const untilTimeout = state.timers.electionTimeoutTicks - state.timers.electionElapsedTicks;
   return Math.max(1, Math.min(untilTimeout, ticksToReadRequest(state, follower)));
 }
 

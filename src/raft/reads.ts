@@ -115,7 +115,7 @@ function hasLease(state: RaftState<unknown>, leader: Leader): boolean {
   // Assume the worst case for tick rounding. On the leader, up to one tick more may have elapsed than was counted. On a
   // voter, the timeout may end up to two ticks early: an overdue tick may have fired just after the heartbeat arrived,
   // and the next tick may have been almost due.
-  const maxElapsedTicks = state.ticks - start + 1;
+  const maxElapsedTicks = state.timers.ticks - start + 1;
   const minPromisedTicks = electionTimeoutTicks.min - 2;
   return maxElapsedTicks <= leaseFraction * minPromisedTicks;
 }
@@ -127,13 +127,15 @@ function hasLease(state: RaftState<unknown>, leader: Leader): boolean {
  */
 export function isBoundByLease(state: RaftState<unknown>): boolean {
   const { leaseReads, electionTimeoutTicks } = state.settings;
-  return leaseReads && state.ticks - state.leaderHeardTicks < electionTimeoutTicks.min;
+  return (
+    leaseReads && state.timers.ticks - state.timers.leaderHeardTicks < electionTimeoutTicks.min
+  );
 }
 
 /** Starts the next heartbeat round, and records its start time for the lease. */
 export function startRound(state: RaftState<unknown>, leader: Leader): void {
   leader.round++;
-  recordRoundStart(leader.roundStarts, { round: leader.round, ticks: state.ticks });
+  recordRoundStart(leader.roundStarts, { round: leader.round, ticks: state.timers.ticks });
 }
 
 /**

@@ -89,7 +89,7 @@ function sendAppend<Command>(state: RaftState<Command>, leader: Leader, progress
     entries,
     commitIndex: state.commitIndex,
     round: leader.round,
-    electionTicks: state.electionTicks,
+    electionTicks: state.timers.electionTicks,
   });
   const last = asLogIndex(prevIndex + entries.length);
   recordSent(progress, { prevIndex, lastIndex: last, bytes: bytesOf(entries) }, leader.round);
@@ -107,7 +107,7 @@ function sendHeartbeat(state: RaftState<unknown>, leader: Leader, progress: Prog
     term: state.currentTerm,
     commitIndex: state.commitIndex,
     round: leader.round,
-    electionTicks: state.electionTicks,
+    electionTicks: state.timers.electionTicks,
   });
   recordRequestSent(state, progress);
 }
@@ -194,7 +194,7 @@ function sendCommitHint(state: RaftState<unknown>, progress: Progress): void {
     to: progress.peer,
     term: currentTerm,
     commitIndex,
-    electionTicks: state.electionTicks,
+    electionTicks: state.timers.electionTicks,
   });
   recordCommitSent(state, progress);
 }
@@ -208,7 +208,7 @@ function recordRequestSent(state: RaftState<unknown>, progress: Progress): void 
 /** Records that the follower was sent the current commit index and election timeout. */
 function recordCommitSent(state: RaftState<unknown>, progress: Progress): void {
   progress.toldCommit = state.commitIndex;
-  progress.toldElectionTicks = state.electionTicks;
+  progress.toldElectionTicks = state.timers.electionTicks;
   progress.ticksSinceSent = 0;
 }
 

@@ -55,7 +55,7 @@ export function hasLiveLeader(state: RaftState<unknown>): boolean {
   return (
     role.kind === 'follower' &&
     role.leader !== null &&
-    state.ticks - state.leaderHeardTicks < state.electionTicks
+    state.timers.ticks - state.timers.leaderHeardTicks < state.timers.electionTicks
   );
 }
 
@@ -134,9 +134,9 @@ export function recordLeaderContact(state: RaftState<unknown>, leader: NodeId): 
   if (role.kind !== 'follower' || role.leader === null) {
     becomeFollower(state, leader, 'leaderFound');
   }
-  state.leaderHeardTicks = state.ticks;
-  state.campaigns = 0;
-  if (isFirst) state.unansweredPreVotes = 0;
+  state.timers.leaderHeardTicks = state.timers.ticks;
+  state.timers.campaigns = 0;
+  if (isFirst) state.timers.unansweredPreVotes = 0;
   resetElectionTimer(state);
 }
 
@@ -147,8 +147,8 @@ export function recordLeaderContact(state: RaftState<unknown>, leader: NodeId): 
 export function recordPeerAlive(state: RaftState<unknown>, peer: NodeId): void {
   const { role } = state;
   if (role.kind === 'follower' && role.leader === peer) {
-    state.leaderHeardTicks = state.ticks;
-    state.electionElapsedTicks = 0;
+    state.timers.leaderHeardTicks = state.timers.ticks;
+    state.timers.electionElapsedTicks = 0;
   }
   const progress = role.kind === 'leader' ? progressOf(role, peer) : null;
   if (progress === null) return;

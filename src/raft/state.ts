@@ -256,6 +256,35 @@ export interface Outbox<Command> {
   readonly readsReady: { readonly requestId: RequestId; readonly index: LogIndex }[];
 }
 
+/** The core's clock, its election timer, and the estimates by which the timing/ folder adapts that timer. */
+export interface Timers {
+  /** Ticks since this node heard from a leader, granted a vote, or started an election. */
+  electionElapsedTicks: number;
+  /** The randomized timeout, chosen anew at each timer reset so that split votes are rare. (Paper 5.2) */
+  electionTimeoutTicks: number;
+  /**
+   * The number of election attempts since this node last had a leader, used for backoff. Deferring to another node's
+   * pre-vote counts as an attempt.
+   */
+  campaigns: number;
+  /** The number of pre-vote requests sent since the last timely response. */
+  unansweredPreVotes: number;
+  /** The base election timeout (T), before randomization. It adapts to the network. */
+  electionTicks: number;
+  /** Per-peer response timeouts reported by the driver. */
+  links: { readonly peer: NodeId; readonly ticks: number }[];
+  /** A decaying estimate of how long this process stalls, in ticks. */
+  stallTicks: number;
+  /** A decaying lower bound on `electionTicks`, raised by spurious timeouts. */
+  alarmTicks: number;
+  /** When the latest pre-votes began, oldest first, to measure round trips. */
+  readonly preVoteStarts: RoundStart[];
+  /** Ticks since this node was started. This is the core's clock. */
+  ticks: number;
+  /** The tick of the last contact with a leader of any term. A restart counts as contact, to keep leases safe. */
+  leaderHeardTicks: number;
+}
+
 /**
  * The complete state of a core: the persistent and volatile state of Figure 2, and what this
  * implementation adds. It is plain data, which `Raft.save` copies and `Raft.load` accepts.
@@ -302,32 +331,7 @@ export interface RaftState<Command> {
   /** The node's role and role-specific state, which the paper calls the "server state". (Paper 5.1, Figure 4) */
   role: Role;
 
-  // Timers and timing estimates; see the timing/ folder.
-  /** Ticks since this node heard from a leader, granted a vote, or started an election. */
-  electionElapsedTicks: number;
-  /** The randomized timeout, chosen anew at each timer reset so that split votes are rare. (Paper 5.2) */
-  electionTimeoutTicks: number;
-  /**
-   * The number of election attempts since this node last had a leader, used for backoff. Deferring to another node's
-   * pre-vote counts as an attempt.
-   */
-  campaigns: number;
-  /** The number of pre-vote requests sent since the last timely response. */
-  unansweredPreVotes: number;
-  /** The base election timeout (T), before randomization. It adapts to the network. */
-  electionTicks: number;
-  /** Per-peer response timeouts reported by the driver. */
-  links: { readonly peer: NodeId; readonly ticks: number }[];
-  /** A decaying estimate of how long this process stalls, in ticks. */
-  stallTicks: number;
-  /** A decaying lower bound on `electionTicks`, raised by spurious timeouts. */
-  alarmTicks: number;
-  /** When the latest pre-votes began, oldest first, to measure round trips. */
-  readonly preVoteStarts: RoundStart[];
-  /** Ticks since this node was started. This is the core's clock. */
-  ticks: number;
-  /** The tick of the last contact with a leader of any term. A restart counts as contact, to keep leases safe. */
-  leaderHeardTicks: number;
+  readonly timers: Timers;
 
   /** The sequence number of this node's latest read index request. */
   readSequence: number;

@@ -99,7 +99,7 @@ export function tickTransfer(state: RaftState<unknown>, leader: Leader): void {
   transfer.ticks++;
   const isTargetRemoved = !membershipInEffect(state).voters.includes(transfer.target);
   // Allow two round trips: one for the target to catch up, and one for it to win the election.
-  const limit = Math.max(state.electionTicks, 2 * timing.linkTicks(state, transfer.target));
+  const limit = Math.max(state.timers.electionTicks, 2 * timing.linkTicks(state, transfer.target));
   if (isTargetRemoved || transfer.ticks >= limit) {
     endTransfer(state, leader);
   } else if (transfer.ticksSinceTold !== null) {
@@ -113,7 +113,7 @@ export function tickTransfer(state: RaftState<unknown>, leader: Leader): void {
 function endTransfer(state: RaftState<unknown>, leader: Leader): void {
   const requestId = leader.transfer?.requestId ?? null;
   leader.transfer = null;
-  leader.transferEndTicks = state.ticks;
+  leader.transferEndTicks = state.timers.ticks;
   if (requestId === null) return;
   refuse(state, requestId, { kind: 'transferTimedOut', definite: false });
 }
@@ -139,8 +139,8 @@ export function settleTransfer(
  * committed entries, and not be behind in applying them.
  */
 function preferSuccessor(state: RaftState<unknown>, leader: Leader): void {
-  const pauseTicks = timeoutsBetweenTransfers * state.electionTicks;
-  if (state.ticks - leader.transferEndTicks < pauseTicks || leader.change !== null) return;
+  const pauseTicks = timeoutsBetweenTransfers * state.timers.electionTicks;
+  if (state.timers.ticks - leader.transferEndTicks < pauseTicks || leader.change !== null) return;
   const isSlowest = isDiskSlowest(state, leader);
   const preferred = successors(state, leader).find((it) => isPreferable(state, it, isSlowest));
   if (preferred !== undefined) startTransfer(leader, null, preferred.peer);

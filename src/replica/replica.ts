@@ -115,7 +115,7 @@ export class Replica<Command, Query, Result> {
 
   /** Whether this node has failed to find a leader for several election timeouts. */
   get isLeaderless(): boolean {
-    return this.#core.state.campaigns > leaderlessCampaigns;
+    return this.#core.state.timers.campaigns > leaderlessCampaigns;
   }
 
   /**

@@ -59,9 +59,9 @@ for (const min of [10, 14, 30]) {
     const timeouts = { ...settings, electionTimeoutTicks: { min, max: 4 * min } };
     const { cluster, leader } = clusterWithLeader({ settings: timeouts });
     cluster.isolate('n1');
-    while (readByLease(leader, 1000 + leader.raft.state.ticks)) leader.tick();
+    while (readByLease(leader, 1000 + leader.raft.state.timers.ticks)) leader.tick();
     const voter = cluster.node('n2');
-    const heardTicks = voter.raft.state.leaderHeardTicks;
+    const heardTicks = voter.raft.state.timers.leaderHeardTicks;
     const respondsToVoteRequest = (): boolean => {
       voter.outgoing.length = 0;
       voter.receive(voteRequest(voter.term));
@@ -73,8 +73,8 @@ for (const min of [10, 14, 30]) {
     const start = roundStarts.findLast(({ round }) => round <= maxAckedRound)?.ticks ?? 0;
     // Assume worst-case tick rounding: the last lease read arrived at the very end of the leader's tick, and the
     // voter's election timeout was two ticks short.
-    const maxLeaseTicks = leader.raft.state.ticks - start;
-    const minVoteWithheldTicks = voter.raft.state.ticks - heardTicks - 2;
+    const maxLeaseTicks = leader.raft.state.timers.ticks - start;
+    const minVoteWithheldTicks = voter.raft.state.timers.ticks - heardTicks - 2;
     assert.ok(
       maxLeaseTicks <= (7 / 8) * minVoteWithheldTicks,
       `the lease lasts ${maxLeaseTicks} ticks, and the vote is withheld for ${minVoteWithheldTicks}`,

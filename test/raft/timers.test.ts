@@ -129,7 +129,7 @@ test('when its election timeout shrinks, a leader sends heartbeats to silent fol
   // With the long timeout, the leader did not need to poll its followers during this time.
   const state = leader.raft.save();
   assert.ok(state.role.kind === 'leader');
-  state.electionTicks = 100;
+  state.timers.electionTicks = 100;
   state.role.ticksSinceAdapted = 100;
   for (const progress of state.role.progress) {
     progress.ticksSinceContact = 120;

@@ -109,7 +109,10 @@ export class Sampler {
     const core = this.#core;
     const hasLostLeader = before.role === 'follower' && before.leader !== null && leader === null;
     if (core === null || !hasLostLeader) return this.#sample({ reason });
-    this.#sample({ reason, silentMs: (core.ticks - core.leaderHeardTicks) * defaultTickMs });
+    this.#sample({
+      reason,
+      silentMs: (core.timers.ticks - core.timers.leaderHeardTicks) * defaultTickMs,
+    });
   }
 
   #recordReply(type: string, code: number | null, durationMs: number): void {

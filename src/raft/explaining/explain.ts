@@ -135,10 +135,10 @@ function explainFollower(
   role: Follower,
   formatTicks: FormatTicks,
 ): string {
-  const remainingTicks = state.electionTimeoutTicks - state.electionElapsedTicks;
+  const remainingTicks = state.timers.electionTimeoutTicks - state.timers.electionElapsedTicks;
   const next = `it will campaign in ${formatTicks(Math.max(0, remainingTicks))} unless a leader contacts it`;
   if (role.leader === null) return `no leader is known; ${next}`;
-  const silence = state.ticks - state.leaderHeardTicks;
+  const silence = state.timers.ticks - state.timers.leaderHeardTicks;
   return `last heard from leader ${role.leader} ${formatTicks(silence)} ago; ${next}`;
 }
 

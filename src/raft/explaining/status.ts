@@ -122,7 +122,7 @@ function runningStatus(state: RaftState<unknown>): RaftStatus {
     pendingProposals: state.proposals.reduce((sum, run) => sum + run.requestIds.length, 0),
     pendingReads: 'reads' in role ? role.reads.length : 0,
     snapshotIndex: asLogIndex(state.snapshots.latest?.index ?? 0),
-    electionTicks: state.electionTicks,
+    electionTicks: state.timers.electionTicks,
     transferTarget: isLeader ? (role.transfer?.target ?? null) : null,
     peers: isLeader
       ? role.progress.map(

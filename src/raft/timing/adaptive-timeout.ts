@@ -103,15 +103,15 @@ function adaptToNetwork(state: RaftState<unknown>, leader: Leader): void {
   // Scale with the cluster size, because more followers make it likelier that one of them gets a message very late.
   const networkTicks = roundTripsPerTimeout * roundTrip * Math.sqrt(clusterScaleOf(state));
   leader.intervalTicks = keepAliveInterval(state, leader, roundTrip);
-  const stallAllowanceTicks = Math.max(delayMargin(state), stallMargin * state.stallTicks);
+  const stallAllowanceTicks = Math.max(delayMargin(state), stallMargin * state.timers.stallTicks);
   const targetTicks = Math.max(
     networkTicks,
     leader.intervalTicks + stallAllowanceTicks,
-    state.alarmTicks,
+    state.timers.alarmTicks,
   );
-  const maxTicks = growthPerRound * state.electionTicks;
+  const maxTicks = growthPerRound * state.timers.electionTicks;
   const previousQuietTime = quietTime(state);
-  state.electionTicks = clampElectionTicks(state, Math.min(targetTicks, maxTicks));
+  state.timers.electionTicks = clampElectionTicks(state, Math.min(targetTicks, maxTicks));
   if (quietTime(state) < previousQuietTime) capUnpolledSilence(state, leader);
 }
 
@@ -147,17 +147,17 @@ function keepAliveInterval(
 
 /** Records how late a tick was, to estimate how long this process stalls. Old stalls decay. */
 export function recordStall(state: RaftState<unknown>, lateTicks: number): void {
-  const decayedStallTicks = state.stallTicks * (1 - stallDecay);
+  const decayedStallTicks = state.timers.stallTicks * (1 - stallDecay);
   const defaultTimeoutTicks = Math.ceil(
     defaultSettings.electionTimeoutTicks.min * clusterScaleOf(state),
   );
   const maxTicks =
     stallLimit * Math.min(state.settings.electionTimeoutTicks.min, defaultTimeoutTicks);
   const excessTicks = Math.min(lateTicks, maxTicks) - decayedStallTicks;
-  state.stallTicks =
+  state.timers.stallTicks =
     excessTicks > 0 ? decayedStallTicks + excessTicks * stallGain : decayedStallTicks;
-  const isBusy = state.stallTicks >= busyStallTicks;
-  state.alarmTicks *= 1 - (isBusy ? alarmDecay.busy : alarmDecay.quiet);
+  const isBusy = state.timers.stallTicks >= busyStallTicks;
+  state.timers.alarmTicks *= 1 - (isBusy ? alarmDecay.busy : alarmDecay.quiet);
 }
 
 /**
@@ -165,12 +165,12 @@ export function recordStall(state: RaftState<unknown>, lateTicks: number): void 
  * the network may still be congested, so the keep-alive interval starts out longer too.
  */
 export function startLeaderTiming(state: RaftState<unknown>, leader: Leader): void {
-  state.campaigns = 0;
-  state.unansweredPreVotes = 0;
+  state.timers.campaigns = 0;
+  state.timers.unansweredPreVotes = 0;
   leader.intervalTicks = shortInterval(state);
-  const targetTicks = state.settings.heartbeatTicks + stallMargin * state.stallTicks;
-  if (targetTicks > state.electionTicks)
-    state.electionTicks = clampElectionTicks(state, targetTicks);
+  const targetTicks = state.settings.heartbeatTicks + stallMargin * state.timers.stallTicks;
+  if (targetTicks > state.timers.electionTicks)
+    state.timers.electionTicks = clampElectionTicks(state, targetTicks);
 }
 
 /**
@@ -182,7 +182,10 @@ export function recordFalseAlarm(state: RaftState<unknown>, { from, term }: PreV
   if (progress === null || !isReachable(state, progress)) return;
   // A pre-vote request carries its sender's term + 1, so this condition means that the sender is in an older term.
   if (term <= state.currentTerm) return;
-  state.alarmTicks = Math.max(state.alarmTicks, growthPerAlarm * state.electionTicks);
+  state.timers.alarmTicks = Math.max(
+    state.timers.alarmTicks,
+    growthPerAlarm * state.timers.electionTicks,
+  );
 }
 
 /** Adopts the leader's election timeout, or a longer one if the link to the leader requires it. */
@@ -191,16 +194,18 @@ export function adoptElectionTicks(
   { from, electionTicks }: { readonly from: NodeId; readonly electionTicks: number },
 ): void {
   const ticks = Math.max(electionTicks, linkTicks(state, from));
-  if (ticks !== state.electionTicks) state.electionTicks = clampElectionTicks(state, ticks);
+  if (ticks !== state.timers.electionTicks)
+    state.timers.electionTicks = clampElectionTicks(state, ticks);
 }
 
 /** Records a link's measured timeout. A slower link to this follower's leader also extends the running timer. */
 export function adaptToLink(state: RaftState<unknown>, peer: NodeId, ticks: number): void {
   recordLinkTimeout(state, peer, ticks);
-  const { role, electionTicks: before } = state;
+  const { role } = state;
+  const { electionTicks: before } = state.timers;
   if (role.kind !== 'follower' || role.leader !== peer) return;
   adoptElectionTicks(state, { from: peer, electionTicks: before });
-  state.electionTimeoutTicks += state.electionTicks - before;
+  state.timers.electionTimeoutTicks += state.timers.electionTicks - before;
 }
 
 /**
@@ -214,20 +219,20 @@ export function adaptToPreVoteLatency(state: RaftState<unknown>, round: number):
   const maxTicks =
     state.currentTerm === 0
       ? Number.POSITIVE_INFINITY
-      : growthPerCampaign * state.electionTimeoutTicks;
-  const targetTicks = Math.min(roundTripsPerTimeout * (state.ticks - start), maxTicks);
-  if (targetTicks > state.electionTicks)
-    state.electionTicks = clampElectionTicks(state, targetTicks);
+      : growthPerCampaign * state.timers.electionTimeoutTicks;
+  const targetTicks = Math.min(roundTripsPerTimeout * (state.timers.ticks - start), maxTicks);
+  if (targetTicks > state.timers.electionTicks)
+    state.timers.electionTicks = clampElectionTicks(state, targetTicks);
 }
 
 /** The retransmission timeout for requests: at least one round trip. */
-export function retryInterval({ settings, electionTicks }: RaftState<unknown>): number {
-  return Math.max(settings.heartbeatTicks, Math.ceil(electionTicks / roundTripsPerTimeout));
+export function retryInterval({ settings, timers }: RaftState<unknown>): number {
+  return Math.max(settings.heartbeatTicks, Math.ceil(timers.electionTicks / roundTripsPerTimeout));
 }
 
 /** The initial interval for keep-alives and vote request retries. It is longer on a slow network. */
 export function shortInterval(state: RaftState<unknown>): number {
-  const share = Math.floor(state.electionTicks / intervalsPerTimeout);
+  const share = Math.floor(state.timers.electionTicks / intervalsPerTimeout);
   return Math.max(state.settings.heartbeatTicks, Math.min(share, heartbeatInterval(state)));
 }
 

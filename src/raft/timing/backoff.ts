@@ -24,7 +24,8 @@ export function clusterScaleOf(state: RaftState<unknown>): number {
  */
 export function backoffFactor(state: RaftState<unknown>): number {
   const voters = membershipInEffect(state).voters.length;
-  const backoff = state.campaigns <= 1 ? 1 : Math.min(2 ** (state.campaigns - 1), voters - 1);
+  const backoff =
+    state.timers.campaigns <= 1 ? 1 : Math.min(2 ** (state.timers.campaigns - 1), voters - 1);
   return clusterScale(voters) * Math.max(1, backoff);
 }
 

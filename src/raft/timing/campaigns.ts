@@ -21,7 +21,7 @@ const minProbingFactor = 4;
 /** The exclusive upper bound of the randomized election timeout. Its lower bound is T. */
 export function maxElectionTimeout(state: RaftState<unknown>): number {
   const spread = timeoutSpread * backoffFactor(state);
-  const maxTicks = Math.ceil((1 + spread) * state.electionTicks);
+  const maxTicks = Math.ceil((1 + spread) * state.timers.electionTicks);
   return Math.min(maxTicks, state.settings.electionTimeoutTicks.max);
 }
 
@@ -55,8 +55,8 @@ function voteRequestInterval(state: RaftState<unknown>, role: PreCandidate | Can
  * requester. It does so only in a large cluster, and only once, because the requester may be unable to win.
  */
 export function yieldFirstCampaign(state: RaftState<unknown>): boolean {
-  if (state.campaigns > 0 || clusterScaleOf(state) === 1) return false;
-  state.campaigns = 1;
+  if (state.timers.campaigns > 0 || clusterScaleOf(state) === 1) return false;
+  state.timers.campaigns = 1;
   return true;
 }
 
@@ -66,7 +66,8 @@ export function yieldFirstCampaign(state: RaftState<unknown>): boolean {
  * trip, so that a node that cannot win does not block the other.
  */
 export function hasPreVotePriority(state: RaftState<unknown>, message: PreVoteRequest): boolean {
-  const { role, preVoteRound, electionElapsedTicks } = state;
+  const { role, preVoteRound } = state;
+  const { electionElapsedTicks } = state.timers;
   if (role.kind !== 'preCandidate' || electionElapsedTicks >= retryInterval(state)) return false;
   const isLogEqual =
     message.lastLogIndex === lastIndex(state.log) && message.lastLogTerm === lastTerm(state.log);

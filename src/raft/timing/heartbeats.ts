@@ -81,7 +81,7 @@ export function isHeartbeatDue(
   return (
     progress.ticksSinceContact >= quiet ||
     progress.ticksSinceAnswer >= maxQuietTimesWithoutResponse * quiet ||
-    (hasUnacknowledged(progress) && progress.ticksSinceAccept >= state.electionTicks / 2) ||
+    (hasUnacknowledged(progress) && progress.ticksSinceAccept >= state.timers.electionTicks / 2) ||
     progress.priority === null
   );
 }
@@ -139,5 +139,5 @@ export function delayMargin({ settings }: RaftState<unknown>): number {
 
 /** Scales a configured duration by the ratio of the current election timeout to the minimum one. */
 function scaled(state: RaftState<unknown>, ticks: number): number {
-  return Math.floor((ticks * state.electionTicks) / state.settings.electionTimeoutTicks.min);
+  return Math.floor((ticks * state.timers.electionTicks) / state.settings.electionTimeoutTicks.min);
 }

@@ -30,22 +30,22 @@ const resetAfterTimeouts = 2;
  * that congestion has delayed.
  */
 export function startsWithProbing(state: RaftState<unknown>): boolean {
-  const ticksSinceRequest = state.ticks - (state.preVoteStarts.at(-1)?.ticks ?? 0);
+  const ticksSinceRequest = state.timers.ticks - (state.timers.preVoteStarts.at(-1)?.ticks ?? 0);
   const { max } = state.settings.electionTimeoutTicks;
-  if (ticksSinceRequest > resetAfterTimeouts * max) state.unansweredPreVotes = 0;
-  return state.unansweredPreVotes >= maxUnanswered;
+  if (ticksSinceRequest > resetAfterTimeouts * max) state.timers.unansweredPreVotes = 0;
+  return state.timers.unansweredPreVotes >= maxUnanswered;
 }
 
 /** The voters that have not granted a pre-vote or, after too many unanswered requests, one of them. */
 export function chooseVoters(state: RaftState<unknown>, role: PreCandidate): readonly NodeId[] {
   const voters = allVoters(membershipInEffect(state));
   const missing = voters.filter((voter) => !role.granted.includes(voter));
-  if (state.unansweredPreVotes >= maxUnanswered) {
+  if (state.timers.unansweredPreVotes >= maxUnanswered) {
     // Offset the rotation by this node's position in the voter list, so that different nodes ask different voters.
     const rotation = (state.preVoteRound + voters.indexOf(state.id)) % missing.length;
     return missing.slice(rotation, rotation + 1);
   }
-  state.unansweredPreVotes += missing.length;
+  state.timers.unansweredPreVotes += missing.length;
   return missing;
 }
 
@@ -56,7 +56,7 @@ export function recordTimelyResponse(
   round: number,
 ): boolean {
   if (role.isProbing && !shouldEndProbing(state, round)) return false;
-  state.unansweredPreVotes = 0;
+  state.timers.unansweredPreVotes = 0;
   if (!role.isProbing) return false;
   role.isProbing = false;
   return true;
@@ -68,7 +68,7 @@ export function recordTimelyResponse(
  * (maximum election timeout) / (round-trip time × voters), so a fast response always ends the probing.
  */
 function shouldEndProbing(state: RaftState<unknown>, round: number): boolean {
-  const roundTrip = state.ticks - (preVoteStart(state, round) ?? state.ticks);
+  const roundTrip = state.timers.ticks - (preVoteStart(state, round) ?? state.timers.ticks);
   const ticksForAll = roundTrip * allVoters(membershipInEffect(state)).length;
   return nextFraction(state.random) * ticksForAll < state.settings.electionTimeoutTicks.max;
 }

@@ -17,7 +17,7 @@ import { isReachable } from './heartbeats.ts';
  * oldest recorded start is returned, so that very late responses still yield a latency sample.
  */
 export function preVoteStart(state: RaftState<unknown>, round: number): number | null {
-  const starts = state.preVoteStarts;
+  const starts = state.timers.preVoteStarts;
   const oldest = starts.length === maxRoundStarts ? starts[0] : undefined;
   return roundStart(starts, round) ?? oldest?.ticks ?? null;
 }
@@ -30,7 +30,7 @@ export function recordRoundTrip(
   round: number,
 ): void {
   const start = roundStart(leader.roundStarts, round);
-  if (start !== null) addSample(progress, state.ticks - start);
+  if (start !== null) addSample(progress, state.timers.ticks - start);
 }
 
 /** Starts timing an append's round trip, unless another append to this follower is already being timed. */
@@ -39,7 +39,7 @@ export function timeAppend(
   progress: Progress,
   lastIndex: LogIndex,
 ): void {
-  progress.timedAppend ??= { lastIndex, ticks: state.ticks };
+  progress.timedAppend ??= { lastIndex, ticks: state.timers.ticks };
 }
 
 /** Measures the round trip of an accepted append. Retransmitted appends are not measured. */
@@ -52,7 +52,7 @@ export function recordAppendRoundTrip(
   if (timedAppend === null || result.kind !== 'accepted') return;
   if (result.matchIndex < timedAppend.lastIndex) return;
   progress.timedAppend = null;
-  addSample(progress, state.ticks - timedAppend.ticks);
+  addSample(progress, state.timers.ticks - timedAppend.ticks);
 }
 
 /** Adds a sample to the follower's smoothed round-trip time, as TCP does (RFC 6298, section 2). */

@@ -40,14 +40,17 @@ export function abstractCore(view: RaftView): unknown {
     },
     snapshots: { ...snapshots, bytesSince: 0 },
     role: abstractRole(view.role),
-    electionElapsedTicks: 0,
-    electionTimeoutTicks: 2 * min - 1,
-    campaigns: 0,
-    unansweredPreVotes: 0,
-    alarmTicks: 0,
-    preVoteStarts: [],
-    ticks: 0,
-    leaderHeardTicks: -min,
+    timers: {
+      ...view.timers,
+      electionElapsedTicks: 0,
+      electionTimeoutTicks: 2 * min - 1,
+      campaigns: 0,
+      unansweredPreVotes: 0,
+      alarmTicks: 0,
+      preVoteStarts: [],
+      ticks: 0,
+      leaderHeardTicks: -min,
+    },
     random: { state: 0 },
   };
 }
@@ -105,7 +108,7 @@ function abstractProgress(progress: LeaderView['progress'][number]): unknown {
 
 /** Expires the election timer of a node that is not the leader. */
 export function expireElectionTimer(core: AbstractCore): void {
-  core.electionElapsedTicks = core.electionTimeoutTicks - 1;
+  core.timers.electionElapsedTicks = core.timers.electionTimeoutTicks - 1;
 }
 
 /** Sets a leader's timers as if it had not heard from any follower for an election timeout. */

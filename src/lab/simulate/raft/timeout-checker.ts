@@ -39,7 +39,7 @@ export class TimeoutChecker {
   }
 
   /** Begins tracking a node that has just started. */
-  loaded(node: string, { ticks, currentTerm, votedFor, role }: RaftView): void {
+  loaded(node: string, { timers: { ticks }, currentTerm, votedFor, role }: RaftView): void {
     this.#observations.set(node, {
       waitingSince: ticks,
       leaderSince: ticks,
@@ -55,7 +55,7 @@ export class TimeoutChecker {
     const observation = this.#observations.get(node);
     if (observation === undefined) return;
     if (input.kind === 'receive') this.#recordMessage(observation, input.message, view);
-    observation.hasCampaigned = view.campaigns > 0;
+    observation.hasCampaigned = view.timers.campaigns > 0;
     this.#recordChange(observation, view);
     if (input.kind === 'tick') this.#checkTimeouts(node, observation, view);
   }
@@ -66,16 +66,20 @@ export class TimeoutChecker {
     view: RaftView,
   ): void {
     // A node may skip its first campaign if it grants another node's pre-vote request.
-    const isYielded = kind === 'preVoteRequest' && view.campaigns > 0 && !observation.hasCampaigned;
-    if (isYielded) observation.waitingSince = view.ticks;
+    const isYielded =
+      kind === 'preVoteRequest' && view.timers.campaigns > 0 && !observation.hasCampaigned;
+    if (isYielded) observation.waitingSince = view.timers.ticks;
     if (term !== view.currentTerm) return;
-    if (view.role.kind === 'leader') observation.lastContactTicks.set(from, view.ticks);
+    if (view.role.kind === 'leader') observation.lastContactTicks.set(from, view.timers.ticks);
     // Granting the same vote again, in response to a retransmitted request, also resets the election timer.
     const isGranted = kind === 'voteRequest' && from === view.votedFor;
-    if (isGranted || from === view.termLeader) observation.waitingSince = view.ticks;
+    if (isGranted || from === view.termLeader) observation.waitingSince = view.timers.ticks;
   }
 
-  #recordChange(observation: Observation, { role, currentTerm, votedFor, ticks }: RaftView): void {
+  #recordChange(
+    observation: Observation,
+    { role, currentTerm, votedFor, timers: { ticks } }: RaftView,
+  ): void {
     const isSame =
       role.kind === observation.role &&
       currentTerm === observation.term &&
@@ -93,7 +97,8 @@ export class TimeoutChecker {
   }
 
   #checkTimeouts(node: string, observation: Observation, view: RaftView): void {
-    const { ticks, role } = view;
+    const { role } = view;
+    const { ticks } = view.timers;
     const { voters = [], outgoing = [] } = view.memberships.at(-1)?.membership ?? {};
     if (role.kind === 'leader') {
       if (ticks - observation.leaderSince <= this.#silenceTicks) return;

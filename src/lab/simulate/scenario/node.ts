@@ -159,7 +159,8 @@ export class ScenarioNode {
 
   /** Whether the node would ignore a vote request because it has recently heard from a leader. (roles.ts) */
   get hasRecentLeaderContact(): boolean {
-    const { role, electionTicks, ticks, leaderHeardTicks } = this.raft.save();
+    const { role, timers } = this.raft.save();
+    const { electionTicks, ticks, leaderHeardTicks } = timers;
     const { leaseReads, electionTimeoutTicks } = this.#settings;
     if (leaseReads && ticks - leaderHeardTicks < electionTimeoutTicks.min) return true;
     return (
@@ -169,7 +170,8 @@ export class ScenarioNode {
 
   /** Whether the node has only just started a pre-vote, and so takes precedence over competing pre-candidates. */
   get hasPreVotePriority(): boolean {
-    const { role, electionElapsedTicks, electionTicks } = this.raft.save();
+    const { role, timers } = this.raft.save();
+    const { electionElapsedTicks, electionTicks } = timers;
     return role.kind === 'preCandidate' && electionElapsedTicks < electionTicks / 2;
   }
 

@@ -237,7 +237,8 @@ function roleOf({ id, status }: ScenarioNode): DisplayedRole {
 
 function timerOf({ raft, status, settings }: ScenarioNode): TimerViewModel | null {
   if (status.haltReason !== null) return null;
-  const { role, electionElapsedTicks, electionTimeoutTicks } = raft.save();
+  const { role, timers } = raft.save();
+  const { electionElapsedTicks, electionTimeoutTicks } = timers;
   if (role.kind !== 'leader') {
     return { kind: 'election', elapsed: electionElapsedTicks, total: electionTimeoutTicks };
   }

@@ -57,10 +57,10 @@ test('a valid simulation writes a report whose operations link to its diagram', 
 test('a non-linearizable simulation writes a counterexample page, and a later passing run deletes it', async () => {
   let isAltered = false;
   const reads = new Set<number>();
-  const { run } = await recordSimulation(5, (event) => {
+  const { run } = await recordSimulation(17, (event) => {
     if (event.kind === 'invoke' && event.f === 'read') reads.add(event.operation);
     const isRead = event.kind === 'complete' && event.type === 'ok' && reads.has(event.operation);
-    if (!isRead || isAltered) return event;
+    if (!isRead || event.timeMs < 1000 || isAltered) return event;
     isAltered = true;
     return { ...event, value: 99 };
   });
@@ -71,7 +71,7 @@ test('a non-linearizable simulation writes a counterexample page, and a later pa
   assert.deepEqual(readdirSync(directory).sort(), [...files].sort());
   const html = readFileSync(join(directory, 'counterexample.html'), 'utf8');
   assert.match(html, /99/);
-  const { run: valid } = await recordSimulation(5);
+  const { run: valid } = await recordSimulation(17);
   writeRunPages(directory, valid);
   assert.deepEqual(readdirSync(directory).sort(), ['diagram.html', 'report.html']);
 });

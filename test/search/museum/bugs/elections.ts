@@ -170,8 +170,8 @@ function addOnce(nodes: NodeId[], node: NodeId): void {
     title: "a late response lengthens a candidate's election timeout without limit",
     note: 'When an isolated node responds to old messages, the next election starts seconds too late.',
     file: 'raft/timing/adaptive-timeout.ts',
-    find: 'const targetTicks = Math.min(roundTripsPerTimeout * (state.ticks - start), maxTicks);',
-    replace: 'const targetTicks = roundTripsPerTimeout * (state.ticks - start);',
+    find: 'const targetTicks = Math.min(roundTripsPerTimeout * (state.timers.ticks - start), maxTicks);',
+    replace: 'const targetTicks = roundTripsPerTimeout * (state.timers.ticks - start);',
     caughtBy: { rules: 'timers/late-pre-vote-answers-lengthen-the-wait' },
   },
   {

@@ -73,7 +73,7 @@ export const inspection: Commands = {
       'and the elapsed ticks.',
     run({ world }, words) {
       return takeNodes(world, words).map(({ id, raft }) => {
-        const { electionTicks, electionTimeoutTicks, electionElapsedTicks } = raft.save();
+        const { electionTicks, electionTimeoutTicks, electionElapsedTicks } = raft.save().timers;
         const passed = `passed=${electionElapsedTicks}`;
         return `${id} T=${electionTicks} wait=${electionTimeoutTicks} ${passed}`;
       });

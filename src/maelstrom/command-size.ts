@@ -7,11 +7,11 @@ import { malformed } from './errors.ts';
 /** The maximum size of a command as JSON, in bytes. A command must fit in a single message line to a peer. */
 const maxCommandBytes = 8 * 1024 * 1024;
 
-/** The limits of a line. Parsed, this many empty objects take 64 MB. */
-export const lineLimits: JsonLimits = { depth: maxJsonDepth, containers: 1_000_000 };
-
-/** These leave room for the peer message that wraps the command, and for the other entries of an append. */
-const commandLimits: JsonLimits = { depth: maxJsonDepth - 15, containers: 500_000 };
+/** The depth leaves room for the peer message that wraps the command. */
+const commandLimits: JsonLimits = {
+  depth: maxJsonDepth - 15,
+  containers: Number.POSITIVE_INFINITY,
+};
 
 /** @throws RpcError when the command exceeds a limit */
 export function checkedSizeOf(command: unknown): number {

@@ -5,9 +5,8 @@
  * alternating between parsing and handling, because it makes better use of the CPU caches.
  */
 
-import { type Json, parseJson } from '../machine/json.ts';
-import { outlineOf } from '../machine/json-text.ts';
-import { lineLimits } from './command-size.ts';
+import { isJsonObject, type Json, maxJsonDepth, parseJson } from '../machine/json.ts';
+import { type JsonLimits, outlineOf } from '../machine/json-text.ts';
 import { type Line, LineReader } from './lines.ts';
 import {
   checkMessage,
@@ -34,17 +33,25 @@ export type ParsedLine =
 /** An oversized line is still kept if it is at most this many times the limit, so that its sender gets an error. */
 const oversizeFactor = 4;
 
+/** Parsed, this many empty objects take 64 MB. A peer's line has no such limit, because replication needs it. */
+const clientLimits: JsonLimits = { depth: maxJsonDepth, containers: 1_000_000 };
+
+export interface ReaderOptions {
+  /** A longer line is refused, whatever it contains. */
+  readonly maxLineBytes: number;
+  readonly isPeer: (src: string) => boolean;
+}
+
 export class MessageReader {
   readonly #onReceived: (received: ParsedLine) => void;
   readonly #lines: LineReader;
   /** Messages that were parsed and not handled yet. */
   #received: ParsedLine[] = [];
 
-  /** @param maxLineBytes a longer line is refused, whatever it contains */
-  constructor(maxLineBytes: number, onReceived: (received: ParsedLine) => void) {
+  constructor(options: ReaderOptions, onReceived: (received: ParsedLine) => void) {
     this.#onReceived = onReceived;
-    this.#lines = new LineReader(maxLineBytes * oversizeFactor, (line) => {
-      this.#received.push(parseLine(line, maxLineBytes));
+    this.#lines = new LineReader(options.maxLineBytes * oversizeFactor, (line) => {
+      this.#received.push(parseLine(line, options));
     });
   }
 
@@ -66,14 +73,16 @@ export class MessageReader {
   }
 }
 
-function parseLine(line: Line, maxLineBytes: number): ParsedLine {
+function parseLine(line: Line, { maxLineBytes, isPeer }: ReaderOptions): ParsedLine {
   const { text } = line;
   if (line.kind === 'faulty') return rejected(line.fault, text, envelopeOf(text));
   if (line.bytes > maxLineBytes)
     return rejected(`${line.bytes} bytes long`, text, envelopeOf(text));
+  // A shorter line cannot have too many arrays and objects.
+  const isLimited = text.length > 2 * clientLimits.containers && !isPeer(senderOf(text));
   let value: Json;
   try {
-    value = parseJson(text, line.batch, lineLimits);
+    value = parseJson(text, line.batch, isLimited ? clientLimits : undefined);
   } catch (error) {
     return rejected(`not JSON: ${(error as Error).message}`, text, envelopeOf(text));
   }
@@ -86,7 +95,12 @@ function rejected(fault: string, text: string, value: Json): ParsedLine {
   return { ok: false, fault, text, replyTo: returnAddress(value) };
 }
 
-/** Parses only as much of a refused line as is needed to find its sender: the message, and the fields of its body. */
+function senderOf(text: string): string {
+  const envelope = envelopeOf(text);
+  return isJsonObject(envelope) && typeof envelope['src'] === 'string' ? envelope['src'] : '';
+}
+
+/** Parses only as much of a line as is needed to find its sender: the message, and the fields of its body. */
 function envelopeOf(text: string): Json {
   try {
     return JSON.parse(outlineOf(text, 2) ?? 'null');

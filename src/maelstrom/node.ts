@@ -292,7 +292,10 @@ export class MaelstromNode {
    */
   async run(): Promise<void> {
     const { input, output = process.stdout } = this.#options;
-    const reader = new MessageReader(this.#maxLineBytes, (received) => this.#handleLine(received));
+    const isPeer = (src: string): boolean => this.#identity?.nodeIds.includes(src) ?? false;
+    const reader = new MessageReader({ maxLineBytes: this.#maxLineBytes, isPeer }, (received) =>
+      this.#handleLine(received),
+    );
     await new Promise<void>((resolve) => {
       const stream = readChunks(input, (chunk) => {
         reader.push(chunk);

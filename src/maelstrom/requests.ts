@@ -41,7 +41,7 @@ export function handleRequests<Command, Query, Result>(
   { deadlines, observer, clock = realClock }: RequestOptions,
 ): void {
   const withHint = createWorkloadHinter(workload.name, (line) => node.log(line));
-  const withoutLateReplies = deadlines.lateReplyFilter(node);
+  const withoutLateReplies = deadlines.lateReplyFilter(node, () => raft.roundTripMs);
   node.onUnknownType(withHint);
   for (const [type, request] of Object.entries(workload.requests)) {
     const handler = async (body: Body): Promise<Reply> => {

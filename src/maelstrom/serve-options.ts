@@ -24,7 +24,7 @@ export interface ServeOptions<Command, Query, Result, Machine> {
    */
   readonly requestTimeoutMs?: number;
   /**
-   * Whether the node runs under Maelstrom, or a harness like it. If so, the node drops a reply when network delays, a
+   * Whether the node runs under Maelstrom, or `raftwright test`. If so, the node drops a reply when network delays, a
    * pause or a restart may make it arrive after the client has timed out. Default: detected automatically, or false if
    * `createStore` is set.
    */

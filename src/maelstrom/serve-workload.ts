@@ -6,7 +6,7 @@ import { realClock } from '../replica/index.ts';
 import type { MaelstromNode } from './node.ts';
 import { Deadlines } from './quirks/deadlines.ts';
 import { holdInitReply } from './quirks/init-reply.ts';
-import { findLauncher, isTestHarness } from './quirks/launcher.ts';
+import { actsLikeMaelstrom, findLauncher, isTestHarness } from './quirks/launcher.ts';
 import { storeForRun, useCustomStore } from './quirks/run-store.ts';
 import { ReplicatedMachine } from './replicated-machine.ts';
 import { handleRequests } from './requests.ts';
@@ -31,7 +31,7 @@ export function serveWorkload<
   const detectedLauncher = findLauncher();
   // A custom clock outside a test harness implies a simulation, which must not wait for real file I/O.
   const launcher = clock === realClock || isTestHarness(detectedLauncher) ? detectedLauncher : null;
-  const { isUnderMaelstrom = !createStore && isTestHarness(launcher) } = options;
+  const { isUnderMaelstrom = !createStore && actsLikeMaelstrom(launcher) } = options;
   const deadlines = new Deadlines(workload.name, { requestTimeoutMs, isUnderMaelstrom, clock });
 
   const openStore = async (): Promise<OpenedStore<Command>> => {

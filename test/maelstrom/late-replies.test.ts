@@ -6,9 +6,10 @@ import { VirtualClock } from '../../src/lab/model/time/virtual-clock.ts';
 import type { LinKvOptions } from '../../src/maelstrom/lin-kv.ts';
 import type { Body, MaelstromMessage } from '../../src/maelstrom/message.ts';
 import { MaelstromNode } from '../../src/maelstrom/node.ts';
+import { RequestAge } from '../../src/maelstrom/quirks/request-age.ts';
 import { serveWorkload } from '../../src/maelstrom/serve-workload.ts';
 import { MemoryStore } from '../../src/persistence/memory.ts';
-import type { Clock } from '../../src/replica/index.ts';
+import { type Clock, realClock } from '../../src/replica/index.ts';
 import { workloadNamed } from './workloads/workload-cluster.ts';
 
 interface PausableNode {
@@ -126,13 +127,30 @@ async function replyMsAfterGap(gapMs: number, isEndedByPeer: boolean): Promise<n
 }
 
 test("a request that may have waited behind a peer's message is answered before its client gives up", async () => {
-  for (const gapMs of [100, 700, 1000, 4000]) {
+  for (const gapMs of [100, 700, 1000]) {
     const replyMs =
       (await replyMsAfterGap(gapMs, true)) ?? assert.fail(`no reply after ${gapMs} ms`);
     assert.ok(gapMs + replyMs <= 4900, `${gapMs} + ${replyMs} ms`);
     assert.ok(gapMs + replyMs >= 4500, 'the node uses the time that it has');
   }
-  assert.equal(await replyMsAfterGap(6000, true), null);
+});
+
+test('on a fast network, a request just after a long partition is answered', async () => {
+  assert.equal(await replyMsAfterGap(6000, true), 3850);
+});
+
+test('on a slow network, a request may have waited for a whole long gap, or for a pause before it', async () => {
+  const clock = new VirtualClock();
+  const slow = new RequestAge(clock, () => 2000);
+  await clock.advance(6000);
+  slow.recordInput(true);
+  assert.equal(slow.maxMs, 6000);
+
+  let nowMs = 0;
+  const paused = new RequestAge({ ...realClock, now: () => nowMs, every: () => () => {} }, () => 0);
+  nowMs = 6000;
+  paused.recordInput(true);
+  assert.equal(paused.maxMs, 6000);
 });
 
 test('a request to an idle node gets the whole timeout', async () => {

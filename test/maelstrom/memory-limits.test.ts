@@ -3,7 +3,6 @@
 import assert from 'node:assert/strict';
 import { PassThrough, Writable } from 'node:stream';
 import { test } from 'node:test';
-import { checkedSizeOf } from '../../src/maelstrom/command-size.ts';
 import { MaelstromNode, type Reply } from '../../src/maelstrom/node.ts';
 import { flushEvents, StreamedNode } from './streams.ts';
 
@@ -35,9 +34,14 @@ test('brackets inside a string count towards no limit', async () => {
   assert.equal(reply.type, 'echo_ok');
 });
 
-test('a command may have only half the arrays and objects of a line, so that its append is accepted', () => {
-  assert.ok(checkedSizeOf(JSON.parse(objects(499_999))) > 0);
-  assert.throws(() => checkedSizeOf(JSON.parse(objects(500_000))), /more than 500000 arrays/);
+test("a peer's line may have any number of arrays and objects, because it may replicate a stored command", async () => {
+  const node = await StreamedNode.initialized((it) =>
+    it.handle('append', () => ({ type: 'append_ok' })),
+  );
+  node.write(
+    `{"src":"n2","dest":"n1","body":{"type":"append","value":${objects(1_000_001)},"msg_id":7}}\n`,
+  );
+  assert.equal((await node.next()).body.type, 'append_ok');
 });
 
 test('while 64 MiB of requests are unanswered, further ones get error 11, but peers are heard', async () => {

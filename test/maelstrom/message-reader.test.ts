@@ -4,7 +4,7 @@ import { MessageReader, type ParsedLine } from '../../src/maelstrom/message-read
 
 function received(chunks: readonly string[], maxLineBytes = 200): ParsedLine[] {
   const all: ParsedLine[] = [];
-  const reader = new MessageReader(maxLineBytes, (each) => all.push(each));
+  const reader = new MessageReader({ maxLineBytes, isPeer: () => false }, (each) => all.push(each));
   for (const chunk of chunks) reader.push(Buffer.from(chunk));
   reader.end();
   return all;

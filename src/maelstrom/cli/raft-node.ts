@@ -7,7 +7,7 @@ import { optimizeEarlyIfSmall } from '../../cli/early-optimization.ts';
 import { MaelstromNode } from '../node.ts';
 import { Deadlines } from '../quirks/deadlines.ts';
 import { holdInitReply } from '../quirks/init-reply.ts';
-import { isTestHarness } from '../quirks/launcher.ts';
+import { actsLikeMaelstrom } from '../quirks/launcher.ts';
 import { findTestRun } from '../quirks/test-run.ts';
 import { ReplicatedMachine } from '../replicated-machine.ts';
 import { handleRequests } from '../requests.ts';
@@ -23,7 +23,7 @@ export function main(program: NodeProgram, args: readonly string[]): Promise<voi
 async function serve(flags: NodeFlags): Promise<void> {
   const { workload, seed, leaseReads, snapshotEntries, requestTimeoutMs } = flags;
   const run = findTestRun();
-  const isUnderMaelstrom = isTestHarness(run.launcher);
+  const isUnderMaelstrom = actsLikeMaelstrom(run.launcher);
   const deadlines = new Deadlines(workload.name, { requestTimeoutMs, isUnderMaelstrom });
   const metrics = await createMetrics(flags, run);
 

@@ -59,7 +59,7 @@ export class Deadlines {
   }
 
   /** Returns a handler wrapper that drops a reply if Maelstrom may already have removed the timed-out client. */
-  lateReplyFilter(node: MaelstromNode): (handler: Handler) => Handler {
+  lateReplyFilter(node: MaelstromNode, roundTripMs: () => number): (handler: Handler) => Handler {
     const workload = this.#workload;
     const { isUnderMaelstrom, clock = realClock } = this.#options;
     const limitMs = replyCutoffMs(workload);
@@ -67,7 +67,8 @@ export class Deadlines {
     // clients do, and drop no replies.
     if (limitMs === Number.POSITIVE_INFINITY || this.#fullTimeoutMs(0) >= limitMs)
       return (handler) => handler;
-    if (isUnderMaelstrom && removesTimedOutClients(workload)) this.#trackAge(node, clock);
+    if (isUnderMaelstrom && removesTimedOutClients(workload))
+      this.#trackAge(node, clock, roundTripMs);
     return (handler) => async (body, context) => {
       // Ignore a request that was sent while the node was down, because its client may have timed out long ago.
       if (this.#age !== null && context.isOlderThanInit) return undefined;
@@ -78,9 +79,9 @@ export class Deadlines {
     };
   }
 
-  #trackAge(node: MaelstromNode, clock: Clock): void {
+  #trackAge(node: MaelstromNode, clock: Clock, roundTripMs: () => number): void {
     node.onInit(() => {
-      const age = new RequestAge(clock);
+      const age = new RequestAge(clock, roundTripMs);
       const peers = new Set(node.nodeIds);
       node.onMessage(({ src }) => age.recordInput(peers.has(src)));
       this.#age?.stop();

@@ -93,3 +93,8 @@ export function launcherOf(context: ProcessContext): Launcher | null {
 export function isTestHarness(launcher: Launcher | null): boolean {
   return launcher !== null && ['maelstrom', 'bench', 'named'].includes(launcher.kind);
 }
+
+/** Whether the launcher starts nodes and delivers messages exactly as Maelstrom does. */
+export function actsLikeMaelstrom(launcher: Launcher | null): boolean {
+  return launcher?.kind === 'maelstrom' || launcher?.kind === 'bench';
+}

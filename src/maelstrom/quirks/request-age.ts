@@ -18,16 +18,24 @@ const minPauseMs = 1000;
 /** The requests that have waited during a gap in the input arrive within this time after it. Shorter gaps are ignored. */
 const arrivalMs = 250;
 
+/**
+ * The longest latency of one message, in round trips and at least in milliseconds. A longer gap comes from a partition,
+ * during which no request waits.
+ */
+const maxLatency = { roundTrips: 10, minMs: 1000 };
+
 export class RequestAge {
   readonly #clock: Clock;
+  readonly #roundTripMs: () => number;
   readonly stop: Cancel;
   #runningMs: number;
   #inputMs: number;
   /** The latest time span during which requests may have waited. */
   #gap = { fromMs: 0, toMs: Number.NEGATIVE_INFINITY };
 
-  constructor(clock: Clock) {
+  constructor(clock: Clock, roundTripMs: () => number) {
     this.#clock = clock;
+    this.#roundTripMs = roundTripMs;
     this.#runningMs = clock.now();
     this.#inputMs = this.#runningMs;
     this.stop = clock.every(periodMs, () => this.#recordRunning());
@@ -36,8 +44,10 @@ export class RequestAge {
   /** Call this for each incoming message, before it is handled. */
   recordInput(isFromPeer: boolean): void {
     const nowMs = this.#recordRunning();
-    if (isFromPeer && nowMs - this.#inputMs > arrivalMs)
-      this.#gap = { fromMs: this.#inputMs, toMs: nowMs };
+    if (isFromPeer && nowMs - this.#inputMs > arrivalMs) {
+      const maxMs = Math.max(maxLatency.minMs, maxLatency.roundTrips * this.#roundTripMs());
+      this.#recordGap(Math.max(this.#inputMs, nowMs - maxMs), nowMs, nowMs);
+    }
     this.#inputMs = nowMs;
   }
 
@@ -49,12 +59,15 @@ export class RequestAge {
 
   #recordRunning(): number {
     const nowMs = this.#clock.now();
-    if (nowMs - this.#runningMs > minPauseMs) {
-      // Requests of an earlier gap may not have arrived before this pause began.
-      const isContinued = this.#runningMs - this.#gap.toMs <= arrivalMs;
-      this.#gap = { fromMs: isContinued ? this.#gap.fromMs : this.#runningMs, toMs: nowMs };
-    }
+    if (nowMs - this.#runningMs > minPauseMs)
+      this.#recordGap(this.#runningMs, nowMs, this.#runningMs);
     this.#runningMs = nowMs;
     return nowMs;
+  }
+
+  /** Joins a gap with the one before it, if that one's requests may not all have arrived at `atMs`. */
+  #recordGap(fromMs: number, toMs: number, atMs: number): void {
+    const isContinued = atMs - this.#gap.toMs <= arrivalMs;
+    this.#gap = { fromMs: isContinued ? Math.min(fromMs, this.#gap.fromMs) : fromMs, toMs };
   }
 }

@@ -31,6 +31,7 @@ export interface OpenProblem extends Problem {
 }
 
 interface Entry {
+  readonly key: string;
   problem: Problem;
   readonly sinceMs: number;
   /** The problem as it was last logged, and the time of that line. */
@@ -115,6 +116,7 @@ export class Problems {
   #begin(key: string, problem: Problem): Entry {
     const sinceMs = this.#clock.now();
     const entry: Entry = {
+      key,
       problem,
       sinceMs,
       logged: problem,
@@ -131,7 +133,8 @@ export class Problems {
   #warn(entry: Entry): void {
     const { what, peer, cause, remedy, details, inEtcd } = entry.problem;
     const times = entry.times || undefined;
-    this.#log('warn', what, { peer, ...details, cause, remedy, times, 'etcd-msg': inEtcd });
+    const fields = { peer, ...details, cause, remedy, times };
+    this.#log('warn', what, { ...fields, 'problem-key': entry.key, 'etcd-msg': inEtcd });
     entry.logged = entry.problem;
     entry.loggedMs = this.#clock.now();
     entry.times = 0;

@@ -13,15 +13,17 @@ const repairedFile = (corruption: FileCorruption): Problem => ({
   remedy: 'check the disk ("dmesg"), and keep other programs out of the data directory',
 });
 
+const keyOf = ({ where }: FileCorruption): string => `repaired:${where}`;
+
 export function reportRepairedFile(
   problems: Pick<Problems, 'note'>,
   corruption: FileCorruption,
 ): void {
-  problems.note(`repaired:${corruption.where}`, repairedFile(corruption));
+  problems.note(keyOf(corruption), repairedFile(corruption));
 }
 
 /** Logs a repair during startup, before `Problems` exists. */
 export function logRepairedFile(log: Log, corruption: FileCorruption): void {
   const { what, cause, remedy } = repairedFile(corruption);
-  log('warn', what, { cause, remedy });
+  log('warn', what, { cause, remedy, 'problem-key': keyOf(corruption) });
 }

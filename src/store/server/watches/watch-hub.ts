@@ -285,6 +285,7 @@ export class WatchHub {
       const { log } = this.#options;
       log('error', 'watches are paused, because the disk cannot be read', {
         error: messageOf(error),
+        'problem-key': 'watches',
       });
     }
     return null;

@@ -76,6 +76,7 @@ test('a slow request is logged once with its range, sizes, user and cause', asyn
       answerBytes: 9_000_000,
       user: 'anna',
       address: '10.0.0.1:5',
+      'problem-key': 'slow-request:Range answer',
       'etcd-msg': 'request stats',
       took: '812ms',
       expected: '300ms',

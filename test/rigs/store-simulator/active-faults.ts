@@ -22,8 +22,8 @@ export class ActiveFaults {
     };
   }
 
-  has(name: string): boolean {
-    const nowMs = this.#clock.now();
-    return [...this.#faults].some((each) => each.name === name && each.untilMs > nowMs);
+  /** Whether a fault has affected the member at any time since `sinceMs`. */
+  has(name: string, sinceMs: number = this.#clock.now()): boolean {
+    return [...this.#faults].some((each) => each.name === name && each.untilMs > sinceMs);
   }
 }

@@ -91,6 +91,7 @@ export class Audit {
       () => 'a lease does not expire',
     );
     await this.#checkWatches(this.#workload.streams);
+    await this.#checkMemoryReleased();
     world.log('all members restart');
     for (const machine of this.#cluster.machines) machine.kill(this.#rng.chance(0.5));
     this.#cluster.endAllFaults();
@@ -287,6 +288,21 @@ export class Audit {
         const history = watchCreateRequest.create({ ...all, startRevision: earlier, prevKv: true });
         return await new WatchStream(root, [history]).catchUp();
       });
+    }
+  }
+
+  /** Checks that members without open calls hold no memory for requests or responses. A leak would look like overload. */
+  async #checkMemoryReleased(): Promise<void> {
+    for (const machine of this.#cluster.machines) {
+      const connection = connectAsRoot(this.#context, machine, 'the memory check')?.connection;
+      if (connection === undefined) continue;
+      const { requests, answers } = connection.pools;
+      connection.destroy();
+      await this.#waitFor(
+        () => requests.heldBytes === 0 && answers.heldBytes === 0,
+        () =>
+          `${machine.name} holds ${requests.heldBytes} bytes for requests and ${answers.heldBytes} for responses`,
+      );
     }
   }
 

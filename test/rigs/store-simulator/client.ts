@@ -15,6 +15,7 @@ import { type HistoryEntry, type ModelHistory, type Outcome, outcomeOf } from '.
 import { responseLimitMs, transferMs } from './network.ts';
 import { type Operation, type Read, type RpcResponse, tagField, type Write } from './operations.ts';
 import type { Plan } from './plan.ts';
+import type { FailedCall, RejectionRules } from './rejections.ts';
 import type { RejectableWrite, SpaceRules } from './space-rules.ts';
 import { show, type World } from './world.ts';
 
@@ -37,8 +38,7 @@ export interface CompletedCall<Response> {
    * timeout or the member was faulty.
    */
   readonly hasWaited: boolean;
-  /** Whether a write timed out waiting for disk space during the RPC. Load shedding returns the same error. */
-  readonly hadSpaceTimeout?: boolean;
+  readonly call: Omit<FailedCall, 'error'>;
 }
 
 /** Returns the model states during the RPC whose revision matches the response header. Empty if the RPC failed. */
@@ -50,6 +50,7 @@ export interface RunContext {
   readonly modelHistory: ModelHistory;
   readonly plan: Plan;
   readonly space: SpaceRules;
+  readonly rejections: RejectionRules;
   /** The RPCs that have no response yet. */
   readonly openCalls: Set<{ readonly text: string }>;
 }
@@ -121,8 +122,15 @@ export class Client {
     ];
     const open = { text: `${this.name}: ${operation.text}` };
     const messages: Buffer[] = [];
-    const { counts } = this.connection.process;
-    const { spaceTimeouts } = counts;
+    const { method, timeoutMs = timeoutOf(this.context.plan) } = operation;
+    const call = {
+      connection: this.connection,
+      method,
+      text: open.text,
+      requestBytes: request.length,
+      startMs,
+      timeoutMs,
+    };
     world.log(open.text);
     openCalls.add(open);
     return new Promise((resolve) => {
@@ -138,7 +146,7 @@ export class Client {
         const summary = error?.message ?? `ok, revision ${reply.answer?.header?.revision ?? 0}`;
         world.log(`  ${this.name}: ${summary}`);
         resolve(reply);
-        if (error !== null && this.#hasUnknownOutcome(open.text, error)) return;
+        if (error !== null && this.#hasUnknownOutcome({ ...call, error })) return;
         const hasWaited =
           world.clock.now() - startMs > this.connection.process.thresholds.sizeWaitMs - 1 ||
           this.connection.process.isFaulty();
@@ -146,14 +154,12 @@ export class Client {
         try {
           if (reply.answer) this.checkHeader(operation, reply.answer, local);
           const logged = modelHistory.entries.slice(first + 1);
-          const hadSpaceTimeout = counts.spaceTimeouts > spaceTimeouts;
-          check({ reply, since, local, logged, hasWaited, hadSpaceTimeout });
+          check({ reply, since, local, logged, hasWaited, call });
         } catch (thrown) {
           world.recordException(thrown);
         }
       };
       const { credentials } = this;
-      const { method, timeoutMs = timeoutOf(this.context.plan) } = operation;
       const onMessage = (message: Buffer): void => void messages.push(message);
       const path = method.includes('.') ? `/${method}` : `/etcdserverpb.${method}`;
       this.connection.call(path, { credentials, timeoutMs, onMessage, onEnd }).send(request, true);
@@ -178,12 +184,13 @@ export class Client {
     this.context.world.fail('each response header has the correct revision', detail);
   }
 
-  #hasUnknownOutcome(text: string, { code, message }: CallError): boolean {
-    const { world } = this.context;
-    if (code === codes.unavailable) return world.recordExemption('unavailable');
-    if (code !== codes.internal) return false;
-    if (this.connection.process.isFaulty()) return world.recordExemption('troubled');
-    world.fail('no call has an internal error', `${text}: ${message}`);
+  #hasUnknownOutcome(call: FailedCall): boolean {
+    const { world, rejections } = this.context;
+    const { code, message } = call.error;
+    if (code === codes.unavailable) rejections.checkUnavailable(call);
+    else if (code !== codes.internal) return false;
+    else if (this.connection.process.isFaulty()) world.recordExemption('troubled');
+    else world.fail('no call has an internal error', `${call.text}: ${message}`);
     return true;
   }
 
@@ -257,21 +264,28 @@ export class Client {
       reply: { error },
       local,
       hasWaited,
-      hadSpaceTimeout,
-    }: Pick<CompletedCall<unknown>, 'reply' | 'local' | 'hasWaited' | 'hadSpaceTimeout'>,
+      call,
+    }: Pick<CompletedCall<unknown>, 'reply' | 'local' | 'hasWaited' | 'call'>,
   ): boolean {
-    const { world, plan, space } = this.context;
+    const { world, plan, space, rejections } = this.context;
     if (error === undefined) return false;
     if (isNoSpace(error)) return this.#isRejectedForSpace(operation, local, hasWaited);
     // Allow 30 bytes for the simulator's request tag and etcd's overhead, which count towards the size limit.
     if (isError(error, 'requestTooLarge'))
       return operation.request.length + 30 > plan.maxRequestBytes;
-    const hasWaitedForSpace = isError(error, 'tooManyRequests') && hasWaited && hadSpaceTimeout;
-    if (hasWaitedForSpace && plan.capacities && needsSpace(operation))
-      space.checkLongWait(this.connection.process.name, operation, local);
     if (error.code === codes.resourceExhausted) {
+      const { process, frontend } = this.connection;
       world.reach('a request is refused for memory');
-      return world.recordExemption('overloaded');
+      if (process.spaceTimeoutMs === world.clock.now() && needsSpace(operation)) {
+        if (!this.#isOverQuota(operation, local, hasWaited))
+          space.checkLongWait(process.name, operation, local);
+      } else if (
+        operation.takesSpace &&
+        frontend.machine.leases.bytes > process.thresholds.leasesBytes
+      )
+        world.recordExemption('leaseLimit');
+      else rejections.checkOverloaded({ ...call, error });
+      return true;
     }
     if (this.#isRejectedForUser(operation, error, local)) {
       world.reach('a request is refused for its user');
@@ -285,22 +299,25 @@ export class Client {
     states: readonly State[],
     hasWaited: boolean,
   ): boolean {
-    const { world, plan, space, modelHistory } = this.context;
-    const isOverQuota = (state: State): boolean => sizeOf(state) > plan.quotaBytes;
-    if (write.takesSpace && states.some(isOverQuota)) {
+    const { world, space } = this.context;
+    if (this.#isOverQuota(write, states, hasWaited)) {
       world.reach('a write is refused for the quota');
       return true;
     }
-    if (
-      write.takesSpace &&
-      hasWaited &&
-      modelHistory.entries.some(({ state }) => isOverQuota(state))
-    )
-      return world.recordExemption('unmeasured');
     if (!needsSpace(write)) return false;
     world.reach('a write is refused for a disk');
     space.checkRejection(this.connection.process.name, write, states);
     return true;
+  }
+
+  #isOverQuota(write: RejectableWrite, states: readonly State[], hasWaited: boolean): boolean {
+    const { world, plan, modelHistory } = this.context;
+    const exceedsQuota = (state: State): boolean => sizeOf(state) > plan.quotaBytes;
+    if (!write.takesSpace) return false;
+    if (states.some(exceedsQuota)) return true;
+    // Until a member has measured its size or collected its garbage, it may count data that is already compacted.
+    const hasExceeded = hasWaited && modelHistory.entries.some(({ state }) => exceedsQuota(state));
+    return hasExceeded && world.recordExemption('unmeasured');
   }
 
   #isRejectedForUser(
@@ -312,8 +329,8 @@ export class Client {
     const checked = states.filter(({ users }) => users.isEnabled);
     if (checked.length === 0) return false;
     if (credentials === null) return isError(error, 'userEmpty');
-    // Any auth token may be rejected as invalid, because a member loses its tokens when it restarts.
-    if (isError(error, 'invalidToken')) return credentials.token !== undefined;
+    if (isError(error, 'invalidToken'))
+      return credentials.token !== undefined && this.context.world.recordExemption('invalidToken');
     const { model } = this.context.modelHistory;
     const isDenied = (state: State): boolean =>
       !operation.isPermitted(model, state, credentials.user);

@@ -9,7 +9,7 @@ import type {
 } from '../../../src/store/rpc/grpc/server.ts';
 import { codes } from '../../../src/store/rpc/grpc/status.ts';
 import { type MemoryAccount, unlimitedAccount } from '../../../src/store/rpc/memory-shares.ts';
-import type { ClientSocket } from '../../../src/store/server/net/client.ts';
+import type { ClientSocket, Pools } from '../../../src/store/server/net/client.ts';
 import { grpcErrorOf } from '../../../src/store/server/net/unary.ts';
 import type { FrontendContext } from '../../../src/store/server/start/setup.ts';
 import type { MemberProcess } from './machine.ts';
@@ -78,6 +78,12 @@ export class Connection implements ClientSocket {
   get writableLength(): number {
     const fromMs = Math.max(this.process.clock.now(), this.#stalledUntilMs);
     return Math.max(0, Math.round((this.#readAtMs - fromMs) * this.#bytesPerMs));
+  }
+
+  /** The member's memory pools, which all of its connections share. */
+  get pools(): Pools {
+    const { calls, requests, answers } = this.#account ?? unlimitedAccount;
+    return { calls: calls.pool, requests: requests.pool, answers: answers.pool };
   }
 
   /** Stops reading from the connection for `ms`. */

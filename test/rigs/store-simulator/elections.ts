@@ -19,6 +19,8 @@ export class ElectionChecker {
   readonly #world: World;
   readonly #activeFaults: ActiveFaults;
   #formerLeader: Machine | null = null;
+  /** When each member last learned of the leader of a term. */
+  readonly #informedMs = new Map<string, number>();
   /** The members that have heard from the leader of the newest term. */
   readonly #informed = new Set<Machine>();
   /** Until when each follower may time out, because TCP is retransmitting a packet from the leader. */
@@ -42,10 +44,18 @@ export class ElectionChecker {
       this.leader = null;
       this.#informed.clear();
     }
-    if (term === this.term && leader !== null) this.#informed.add(machine);
+    if (term === this.term && leader !== null && !this.#informed.has(machine)) {
+      this.#informed.add(machine);
+      this.#informedMs.set(machine.name, this.#world.clock.now());
+    }
     if (role !== 'leader' || term !== this.term) return;
     this.leader = machine;
     this.electionsWon++;
+  }
+
+  /** Whether a member did not know the leader of the newest term at some time since `sinceMs`. */
+  wasLeaderless(machine: Machine, sinceMs: number): boolean {
+    return !this.#informed.has(machine) || (this.#informedMs.get(machine.name) ?? 0) >= sinceMs;
   }
 
   /** Records a lost packet, if its retransmission may outlast the election timeout of a follower. */

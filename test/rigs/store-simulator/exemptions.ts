@@ -5,9 +5,16 @@
 
 export const exemptions = {
   // Exemptions from the checks of client responses.
-  unavailable:
-    'a call ends as UNAVAILABLE, or reaches its deadline without a leader, so it may or may not take effect',
-  overloaded: 'a request is rejected because of a memory limit or too many requests',
+  closedConnection: 'a call ends because its connection is closed',
+  faultOnPath: 'a call fails during a fault of its member, of the leader, or of half of the voters',
+  noLeader: 'a call fails because its member does not know the current leader',
+  fullDiskOnPath:
+    'a call fails while its member, the leader, or half of the voters are low on disk space',
+  unsafeMembership: 'a membership change is rejected while a member has a fault',
+  shortDeadline: 'a call with a short timeout is dropped after at least half of that time',
+  memoryLimit: 'a request is rejected because a memory pool is exhausted',
+  leaseLimit: 'a request is rejected because the leases exceed their memory budget',
+  invalidToken: 'an auth token is rejected, because a member loses its tokens when it restarts',
   notRetriable:
     'a call fails although its deadline outlasts the fault: its disk fails or is full, or it is a write whose outcome is unknown',
   troubled: 'a request or task fails on a member that is stopping, or whose disk is failing',
@@ -17,7 +24,9 @@ export const exemptions = {
   ownLease: 'a lock request fails because the lease that the member created for it has ended',
   largeRevision:
     "a watch is cancelled because the events of one revision exceed the member's size limit",
-  lostHistory: 'a watch is cancelled because the member no longer retains its history',
+  replacedHistory: 'a watch is cancelled because a snapshot has replaced the history that it needs',
+  lostHistory:
+    'a watch is cancelled because its compacted history exceeds the limit of time or memory',
   // Exemptions from the checks of network traffic and elections.
   refusedCommand: 'a command is forwarded again after it was rejected',
   shortDetour: 'a small message is resent over a relay route',
@@ -43,6 +52,8 @@ export const exemptions = {
   // Exemptions from the disk space checks.
   ignoredMessage:
     'a message is sent again to a member that had no disk space for it, or too many entries left to apply',
+  reservedSpace:
+    'a write times out because space is reserved for range deletions that a voter has not applied yet',
   fullLeader: 'an election is held because the leader is low on disk space',
   hastyCopies:
     'a write exceeds its size estimate because it hits the limit on deferred deletions, while disk space is plentiful',

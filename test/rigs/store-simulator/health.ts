@@ -65,6 +65,7 @@ export class Health {
   recordDivergence(): void {
     this.#world.log(`a key of ${this.#name} is corrupted`);
     this.#hasDiverged = true;
+    this.#world.hasDivergence = true;
     this.isHealthy = false;
   }
 
@@ -97,11 +98,12 @@ export class Health {
     this.#corruptions = [];
   }
 
-  recordCorruptionReport(text: string): void {
+  /** @param isRewritten whether the member has already rewritten the file */
+  recordCorruptionReport(text: string, isRewritten = false): void {
     if (!this.isCorrupted)
       this.#world.fail('no intact member reports corruption', `${this.#name}: ${text}`);
     // An earlier clean scrub has missed this corruption, for example in a table that was not open yet.
-    if (!text.includes('written again')) this.#scrubs = 0;
+    if (!isRewritten) this.#scrubs = 0;
     this.isHealthy = false;
     this.reportedMs ??= this.#world.clock.now();
   }

@@ -324,7 +324,7 @@ export class LockCalls {
       // Use the status, because a learner never campaigns, so `replica.leader` still names a silent leader.
       const hasLeader = client.connection.frontend.member.replica.status().leader !== null;
       if (completed.reply.error?.message === deadlineExceeded.message && !hasLeader)
-        return void this.#context.world.recordExemption('unavailable');
+        return void this.#context.world.recordExemption('noLeader');
       if (wasAuthEnabledDuringCall(completed))
         return void this.#context.world.recordExemption('overtaken');
       this.#context.world.fail(

@@ -25,6 +25,7 @@ import type { ActiveFaults } from './active-faults.ts';
 import { type BackgroundIoFault, ThreadPoolModel } from './background-io-faults.ts';
 import { Health } from './health.ts';
 import { simulatedHost } from './host.ts';
+import { classify, isFailure, type LogLine } from './log-lines.ts';
 import { Rng } from './rng.ts';
 import type { RandomThresholds } from './thresholds.ts';
 import { Volume } from './volume.ts';
@@ -62,19 +63,21 @@ export interface MemberProcess {
   awaitsSpace: boolean;
   /** One function for each client connection, which closes that connection. */
   readonly closers: Set<() => void>;
-  /** Whether the member has had a disk error or is shutting down, in which case failed requests are expected. */
+  /** Whether the member has just had a disk error or is shutting down, in which case failed requests are expected. */
   readonly isFaulty: () => boolean;
   /** Counts events, such as snapshot installations, after which some checks must be relaxed. */
-  readonly counts: Record<
-    'snapshots' | 'largeRevisions' | 'measurements' | 'hastyCopies' | 'spaceTimeouts',
-    number
-  >;
+  readonly counts: Record<'snapshots' | 'largeRevisions' | 'measurements' | 'hastyCopies', number>;
+  /** When a write last timed out waiting for disk space. Load shedding returns the same error. */
+  spaceTimeoutMs: number;
 }
 
 export const peerUrlOf = (name: string): string => `http://${name}:2380`;
 
 /** The delay before a member that has exited is restarted, in milliseconds. */
 const restartDelayMs = 500;
+
+/** How long after a disk error its effects may surface. A paused process reports the error up to 3 s late. */
+const diskErrorMs = 5000;
 
 export class Machine {
   readonly name: string;
@@ -163,7 +166,8 @@ export class Machine {
         onMode: (mode) => {
           if (mode === 'a revision is too large for a watch') process.counts.largeRevisions++;
           if (mode === 'the size is measured') process.counts.measurements++;
-          if (mode === 'a write times out waiting for space') process.counts.spaceTimeouts++;
+          if (mode === 'a write times out waiting for space')
+            process.spaceTimeoutMs = world.clock.now();
           if (mode === 'a message finds no space') this.lastDropMs = world.clock.now();
           if (mode === 'the member waits for space') this.onNoSpace();
           if (/^rewritten keys|finds no place/.test(mode)) process.counts.hastyCopies++;
@@ -182,15 +186,14 @@ export class Machine {
       isFaulty: () =>
         this.process !== process ||
         process.isStopping ||
-        this.volume.hasFailedWrite ||
-        this.volume.hasFailedRead,
+        this.#isRecent(Math.max(this.volume.failedWriteMs, this.volume.failedReadMs)),
       counts: {
         snapshots: 0,
         largeRevisions: 0,
         measurements: 0,
         hastyCopies: 0,
-        spaceTimeouts: 0,
       },
+      spaceTimeoutMs: Number.NEGATIVE_INFINITY,
     };
     this.process = process;
     this.#run(process).then(
@@ -312,20 +315,20 @@ export class Machine {
   #handleLogLine(process: MemberProcess, ...[level, message, fields]: Parameters<Log>): void {
     const { name, world } = this.#options;
     if (this.process !== process) return;
-    const isFailure = /has failed|cannot be read|malformed/.test(message);
-    // A failed fsync is never retried, so an injected ENOSPC fails its task. The task may report that seconds later.
-    const isInjected = /ENOSPC: sync failed/.test(`${fields?.['cause']}`);
-    if (isFailure && (isInjected || process.isFaulty())) world.recordExemption('troubled');
-    else if (isFailure)
-      world.fail(
-        'a healthy member logs no failure',
-        `${name}: ${message}: ${JSON.stringify(fields)}`,
-      );
+    const line = classify(level, fields);
+    if (isFailure(line)) {
+      if (this.#explainsFailure(process, line)) world.recordExemption('troubled');
+      else
+        world.fail(
+          'a healthy member logs no failure',
+          `${name}: ${message}: ${JSON.stringify(fields)}`,
+        );
+    }
     if (message === 'this member has replaced its previous incarnation')
       world.reach('a member replaces its previous incarnation');
     const leads = process.member !== null && process.member.replica.leader === process.member.node;
     if (message === 'the member waits for its disk' && leads) this.haltsAsLeader++;
-    if (message === 'the member waits for disk space') {
+    if (level === 'warn' && line.kind === 'no-space') {
       process.awaitsSpace = true;
       this.onNoSpace();
     }
@@ -335,15 +338,34 @@ export class Machine {
       world.reach('the files of earlier healings are deleted');
     if (message === 'this member is admitted to its cluster')
       this.#options.onAdmitted?.(`${fields?.['identity']}`);
-    if (/member is damaged|damaged file is/.test(message))
-      this.health.recordCorruptionReport(`${message}: ${fields?.['cause']}`);
-    if (/damaged.*written again/.test(message)) world.reach('a member writes a damaged file again');
+    if (level === 'warn' && (line.kind === 'damage' || line.kind === 'repaired'))
+      this.health.recordCorruptionReport(`${message}: ${line.cause}`, line.kind === 'repaired');
+    if (level === 'warn' && line.kind === 'repaired')
+      world.reach('a member writes a damaged file again');
     if (/do not prove that it belongs/.test(`${fields?.['cause']}`) && !this.health.hasJoined)
       world.clock.defer(() => this.#restartEmpty(process));
     if (level !== 'info' || /elected|the keys/.test(message))
       world.log(
         `  ${name} logs: ${message} ${level === 'info' ? show(fields ?? {}) : (fields?.['cause'] ?? fields?.['reason'] ?? '')}`,
       );
+  }
+
+  /** Whether an injected fault explains a logged failure. */
+  #explainsFailure(process: MemberProcess, { level, key, kind, cause }: LogLine): boolean {
+    if (process.isFaulty()) return true;
+    // The storage engine keeps an error until its next flush, so a task may meet it much later. A failed fsync is never
+    // retried, so an injected ENOSPC also fails its task. The text of that error is the simulated disk's own.
+    if (key === 'task:EIO') return Number.isFinite(this.volume.failedWriteMs);
+    if (key === 'task:ENOSPC') return cause.includes('ENOSPC: sync failed');
+    const lacksSpace = this.#isRecent(this.volume.enospcMs);
+    if (kind === 'addresses' || kind === 'cluster-file') return lacksSpace;
+    if (level !== 'error' || kind !== null) return false;
+    // The member has halted, to wait for disk space or for a repair, or the hash check has found a difference.
+    return lacksSpace || this.health.isCorrupted || this.#options.world.hasDivergence;
+  }
+
+  #isRecent(ms: number): boolean {
+    return this.#options.world.clock.now() - ms <= diskErrorMs;
   }
 
   /** Simulates an operator who wipes and restarts a member whose files were corrupted before it joined the cluster. */
@@ -376,10 +398,10 @@ export class Machine {
     if (/ is damaged/.test(failure)) this.health.recordCorruptionReport(failure);
     else if (/ENOSPC/.test(failure))
       world.fail('no member exits for lack of space', `${name}: ${failure}`);
-    else if (this.volume.hasFailedWrite) {
+    else if (this.#isRecent(this.volume.failedWriteMs)) {
       world.recordExemption('failedWrite');
       world.reach('a failing disk ends a member');
-    } else if (process.incarnations === null && this.volume.hasFailedRead)
+    } else if (process.incarnations === null && this.#isRecent(this.volume.failedReadMs))
       world.recordExemption('failedRead');
     else world.fail('a running member exits only after a failed write', `${name}: ${failure}`);
   }

@@ -29,6 +29,7 @@ export type Outcome = { readonly refusal: ApiErrorName } | { readonly answer: Rp
 export interface HistoryEntry {
   readonly state: State;
   readonly name?: string;
+  readonly write?: Write;
   readonly outcome?: Outcome;
 }
 
@@ -63,6 +64,7 @@ export class ModelHistory {
   readonly #sessions = new SessionsModel();
   /** The term of each applied entry, by its index. */
   readonly #terms = new Map<number, number>();
+  readonly #compactions: { readonly revision: number; readonly atMs: number }[] = [];
   #cluster: string | null = null;
 
   constructor(world: World) {
@@ -72,6 +74,12 @@ export class ModelHistory {
   /** The index of the newest history entry. */
   get lastIndex(): number {
     return this.entries.length - 1;
+  }
+
+  /** When a revision was compacted in the model; infinite if it has not been. No member compacts it earlier. */
+  compactedMs(revision: number): number {
+    const compaction = this.#compactions.find((it) => it.revision > revision);
+    return compaction?.atMs ?? Number.POSITIVE_INFINITY;
   }
 
   /** Registers a write that a client is about to send. Returns the tag that identifies the write in the log. */
@@ -106,6 +114,9 @@ export class ModelHistory {
       this.loggedBytes += entry.bytes;
       const command = this.#sessions.apply(entry.command as SessionCommand<Uint8Array>);
       if (command !== null) for (const write of commandsIn(command)) this.#apply(write);
+      const revision = this.model.state.compactRevision;
+      if (revision !== this.#compactions.at(-1)?.revision)
+        this.#compactions.push({ revision, atMs: this.#world.clock.now() });
     }
   }
 
@@ -121,7 +132,7 @@ export class ModelHistory {
       this.#checkPermissions(write, identity);
       return write.apply(this.model);
     });
-    this.entries.push({ state: this.model.state, name, outcome });
+    this.entries.push({ state: this.model.state, name, write, outcome });
   }
 
   /** Returns the client write that a command represents, or null for an internal command. */

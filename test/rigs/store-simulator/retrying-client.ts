@@ -78,14 +78,13 @@ export class RetryingClient {
     for (let attempt = 1; ; attempt++) {
       const root = await this.#connect();
       root.connection.metadata = { 'client-api-version': '3.6' };
-      const { counts } = root.connection.process;
-      const { spaceTimeouts } = counts;
       const { error } = await kind.send(root, this.#deadlineMs - world.clock.now());
       root.connection.destroy();
       if (error === undefined) break;
       const isRetried = kind.isRetried(error);
       // On a full disk, a put that waits for space in vain gets `too many requests` instead of NOSPACE.
-      const lackedSpace = kind === write && counts.spaceTimeouts > spaceTimeouts;
+      const lackedSpace =
+        kind === write && root.connection.process.spaceTimeoutMs === world.clock.now();
       if (
         !isRetried &&
         (lackedSpace || kind.isExcused(error)) &&

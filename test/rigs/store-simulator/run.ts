@@ -12,6 +12,7 @@
  *     transient-faults.ts, recovery.ts             transient faults, from which members must recover fully
  *     steady-load.ts, retrying-client.ts           check that protections end with the fault, and fail no call needlessly
  *     failover-client.ts                           checks that clients can fail over from a stalled member
+ *     rejections.ts                                checks that errors which the model cannot predict have a cause
  *     elections.ts, retransmissions.ts             detect unnecessary elections and retransmissions
  *     space-rules.ts, size-estimate.ts             check how members handle full disks
  *     space-operator.ts                            frees space as the members advise
@@ -27,6 +28,7 @@ import type { Exemption } from './exemptions.ts';
 import { ModelHistory } from './model-history.ts';
 import { describeNetwork, gracePeriodMs } from './network.ts';
 import { drawPlan, type Plan, type Selection, select } from './plan.ts';
+import { RejectionRules } from './rejections.ts';
 import { Rng } from './rng.ts';
 import { SpaceRules } from './space-rules.ts';
 import { Workload } from './workload.ts';
@@ -72,8 +74,16 @@ export async function simulatePlan(plan: Plan): Promise<Omit<StoreResult, 'seed'
 async function run(world: World, modelHistory: ModelHistory, plan: Plan): Promise<void> {
   for (const line of describeNetwork(plan.network)) world.log(line);
   const cluster = new Cluster(world, plan, modelHistory);
-  const space = new SpaceRules(world, cluster, modelHistory.model);
-  const context: RunContext = { world, modelHistory, plan, space, openCalls: new Set() };
+  const space = new SpaceRules(world, cluster, modelHistory);
+  const rejections = new RejectionRules(world, cluster, space);
+  const context: RunContext = {
+    world,
+    modelHistory,
+    plan,
+    space,
+    rejections,
+    openCalls: new Set(),
+  };
   const corruption = new CorruptionInjector(context, cluster);
   const workload = new Workload(context, cluster);
   const isAnyServing = (): boolean => cluster.machines.some(({ process }) => process?.isReady);

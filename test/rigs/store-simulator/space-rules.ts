@@ -6,6 +6,7 @@ import type { Pair } from '../store-test/checker/timeline.ts';
 import type { Cluster } from './cluster.ts';
 import type { Machine } from './machine.ts';
 import { type Model, operationsIn, type State } from './model.ts';
+import type { HistoryEntry, ModelHistory } from './model-history.ts';
 import type { Write } from './operations.ts';
 import type { World } from './world.ts';
 
@@ -72,20 +73,20 @@ export class SpaceRules {
   readonly #world: World;
   readonly #cluster: Cluster;
   readonly #model: Model;
+  readonly #history: readonly HistoryEntry[];
   /** Recent samples of each member's available disk space (`availableBytes`), and of its revision. */
   readonly #samples = new Map<Machine, { readonly bytes: number; readonly revision: number }[]>();
   /** When each member last dropped messages while the leader's SSTables did not fit on its disk. */
   readonly #behindMs = new Map<Machine, number>();
 
-  constructor(world: World, cluster: Cluster, model: Model) {
+  constructor(world: World, cluster: Cluster, { model, entries }: ModelHistory) {
     this.#world = world;
     this.#cluster = cluster;
     this.#model = model;
+    this.#history = entries;
     for (const machine of [...cluster.machines, cluster.spare])
       machine.onNoSpace = () => this.#checkWait(machine);
-    const put = { request: new Uint8Array(0), takesSpace: true };
-    cluster.elections.isFull = (leader) =>
-      this.#lacksSpace(leader, neededBytes(put, model, model.state.revision));
+    cluster.elections.isFull = (leader) => this.isLowOnSpace(leader);
     world.clock.every(pollIntervalMs, () => this.#poll());
   }
 
@@ -105,6 +106,12 @@ export class SpaceRules {
       if (availableBytes(machine) < (this.#cluster.leader?.volume.tables.usedBytes ?? 0))
         this.#behindMs.set(machine, this.#world.clock.now());
     }
+  }
+
+  /** Whether a member has recently lacked the space for the smallest put. */
+  isLowOnSpace(machine: Machine): boolean {
+    const put = { request: new Uint8Array(0), takesSpace: true };
+    return this.#lacksSpace(machine, neededBytes(put, this.#model, this.#model.state.revision));
   }
 
   /** Whether a member has recently had fewer than `bytes` available. */
@@ -130,36 +137,90 @@ export class SpaceRules {
    * @param states the states that the member may have had
    */
   checkRejection(name: string, write: RejectableWrite, states: readonly State[]): void {
-    const { machines, activeFaults } = this.#cluster;
-    const bytesAt = (revision: number): number => neededBytes(write, this.#model, revision);
-    const bytes = Math.max(...states.map(({ revision }) => bytesAt(revision)));
-    const short = machines.filter((machine) => {
-      // A member that lags, or whose last report does, still reserves space for leased keys that are already deleted.
-      const revisions = new Set(this.#samples.get(machine)?.map(({ revision }) => revision));
-      revisions.add(revisionOf(machine));
-      return this.#lacksSpace(machine, Math.max(bytes, ...Array.from(revisions, bytesAt)));
-    });
-    const unreachable = machines.filter(
-      (machine) => activeFaults.has(machine.name) || activeFaults.has(name),
-    );
-    if (
-      short.some(({ isVoter }) => isVoter) &&
-      !this.#cluster.isMinority([...short, ...unreachable])
-    )
-      return;
-    const available = machines.map((each) => `${each.name} ${Math.round(availableBytes(each))}`);
-    this.#world.fail(
+    const short = this.#shortMembers(write, states, 0);
+    if (this.#blockMajority(name, short)) return;
+    this.#fail(
       short.length > 0
         ? 'a faulty minority never blocks the majority'
         : 'NOSPACE is returned only when space is short',
-      `${name} refuses a write that needs at most ${bytes} bytes. Available: ${available.join(', ')}`,
+      `${name} refuses a write`,
+      write,
+      states,
     );
   }
 
-  /** Checks that a write timed out waiting for disk space only if space was really short, or a fault was active. */
+  /** Checks that a lack of disk space justified the timeout of a write that waited for space. */
   checkLongWait(name: string, write: RejectableWrite, states: readonly State[]): void {
+    if (this.#blockMajority(name, this.#shortMembers(write, states, 0))) return;
+    if (this.#blockMajority(name, this.#shortMembers(write, states, this.#reservedBytes())))
+      return void this.#world.recordExemption('reservedSpace');
+    this.#fail(
+      'a write waits for space only when space is short',
+      `${name} times out a write`,
+      write,
+      states,
+    );
+  }
+
+  /**
+   * An upper bound on the space reserved for range deletions that some running voter has not applied. A member assumes
+   * that each voter has admitted as many as it has itself.
+   */
+  #reservedBytes(): number {
+    const voters = this.#cluster.machines.filter(({ isVoter }) => isVoter);
+    const appliedRevision = Math.min(
+      ...voters.filter(({ process }) => process?.member).map(revisionOf),
+    );
+    let bytes = 0;
+    for (const [at, { write, state }] of this.#history.entries()) {
+      if (state.revision < appliedRevision || !write?.changes) continue;
+      if (!operationsIn(write.changes).some((it) => it.requestDeleteRange?.rangeEnd)) continue;
+      bytes += neededBytes(write, this.#model, this.#history[at - 1]?.state.revision ?? 1);
+    }
+    return voters.length * bytes;
+  }
+
+  #maxNeededBytes(write: RejectableWrite, revisions: Iterable<number>): number {
+    return Math.max(...Array.from(new Set(revisions), (it) => neededBytes(write, this.#model, it)));
+  }
+
+  /** The members that have recently lacked the space for a write and `extraBytes`. */
+  #shortMembers(write: RejectableWrite, states: readonly State[], extraBytes: number): Machine[] {
+    const bytes = this.#maxNeededBytes(
+      write,
+      states.map(({ revision }) => revision),
+    );
+    return this.#cluster.machines.filter((machine) => {
+      // A member that lags, or whose last report does, still reserves space for leased keys that are already deleted.
+      const sampled = this.#samples.get(machine)?.map(({ revision }) => revision) ?? [];
+      const ownBytes = this.#maxNeededBytes(write, [...sampled, revisionOf(machine)]);
+      return this.#lacksSpace(machine, Math.max(bytes, ownBytes) + extraBytes);
+    });
+  }
+
+  /** Whether the member `name` reaches no quorum without the members that are short of space. */
+  #blockMajority(name: string, short: readonly Machine[]): boolean {
     const { machines, activeFaults } = this.#cluster;
-    if (!machines.some((it) => activeFaults.has(it.name))) this.checkRejection(name, write, states);
+    const unreachable = machines.filter(
+      (machine) => activeFaults.has(machine.name) || activeFaults.has(name),
+    );
+    return (
+      short.some(({ isVoter }) => isVoter) && !this.#cluster.isMinority([...short, ...unreachable])
+    );
+  }
+
+  #fail(rule: string, what: string, write: RejectableWrite, states: readonly State[]): void {
+    const bytes = this.#maxNeededBytes(
+      write,
+      states.map(({ revision }) => revision),
+    );
+    const available = this.#cluster.machines.map(
+      (it) => `${it.name} ${Math.round(availableBytes(it))}`,
+    );
+    this.#world.fail(
+      rule,
+      `${what} that needs at most ${bytes} bytes. Available: ${available.join(', ')}`,
+    );
   }
 
   /**

@@ -61,11 +61,11 @@ test('the store simulator detects a write that times out waiting for space on a 
   t.mock.method(SpaceReports.prototype, 'ask', () => verdicts.wait);
   assert.match(
     await firstViolation(singleMemberPlan, 1),
-    /^NOSPACE is returned only when space is short/,
+    /^a write waits for space only when space is short/,
   );
 });
 
-test('the store simulator does not blame disk space for a write that is shed after a long wait', async (t) => {
+test('the store simulator reports a write that is shed after a long wait as a needless rejection, and does not blame disk space', async (t) => {
   const log = t.mock.method(World.prototype, 'log');
   const { admit } = Admission.prototype;
   let hasShed = false;
@@ -77,10 +77,8 @@ test('the store simulator does not blame disk space for a write that is shed aft
     world.clock.after(3000, () => call.fail(apiError('tooManyRequests')));
   };
   t.mock.method(Admission.prototype, 'admit', shedFirstTxn);
-  // Delay the write, because a member counts as faulty for a few seconds after starting, which would excuse the error.
   const overrides: PlanOverrides = { ...singleMemberPlan, steps: ['put', 'fill'], gapMs: 6000 };
-  assert.equal(await firstViolation(overrides, 1), 'nothing');
-  assert.ok(hasShed);
+  assert.match(await firstViolation(overrides, 1), /^a request is rejected only under overload/);
 });
 
 test('the store simulator detects puts being rejected when only one member has a full disk', async (t) => {

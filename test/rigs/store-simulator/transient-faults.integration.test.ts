@@ -19,6 +19,7 @@ import {
   repeat,
 } from './directed-plans.ts';
 import { Machine } from './machine.ts';
+import { RejectionRules } from './rejections.ts';
 import { simulatePlan } from './run.ts';
 import { type FaultKind, faults, type TransientFault } from './transient-faults.ts';
 
@@ -114,6 +115,8 @@ test('the store simulator detects load shedding that outlasts its cause', async 
     });
   };
   t.mock.method(WriteBatches.prototype, 'add', addOrShed);
+  // The check of each single rejection would find the bug before the steady load does.
+  t.mock.method(RejectionRules.prototype, 'checkOverloaded', () => {});
   assert.match(
     await firstViolation(burstsOnSlowDisks, 30),
     /^soon after a fault, .* too many requests/,

@@ -30,10 +30,12 @@ export class Volume {
   readFailure = 0;
   /** The number of SSTable reads that are waiting, because the disk is frozen. */
   hungReads = 0;
-  /** Whether a read has failed since the process started. */
-  hasFailedRead = false;
-  /** Whether a write or a sync has failed since the process started. Lack of space does not count. */
-  hasFailedWrite = false;
+  /** When a read last failed. */
+  failedReadMs: number = Number.NEGATIVE_INFINITY;
+  /** When a write or a sync last failed. Lack of space does not count. */
+  failedWriteMs: number = Number.NEGATIVE_INFINITY;
+  /** When the volume last returned ENOSPC. */
+  enospcMs: number = Number.NEGATIVE_INFINITY;
   capacityBytes: number = hugeBytes;
   /** Whether the volume is smaller than the minimum supported size in docs/store/disk-space.md. */
   isTiny = false;
@@ -62,8 +64,11 @@ export class Volume {
       clock: this.clock,
       freeBytes: () => this.freeBytes,
       onFailure: (code, isInjected) => {
-        if (code === 'EIO') this.hasFailedWrite = true;
-        else if (isInjected || this.#isHidden) this.unexpectedEnospcMs = this.#now();
+        if (code === 'EIO') this.failedWriteMs = this.#now();
+        else {
+          this.enospcMs = this.#now();
+          if (isInjected || this.#isHidden) this.unexpectedEnospcMs = this.enospcMs;
+        }
       },
     };
   }
@@ -139,7 +144,7 @@ export class Volume {
   read<Result>(result: Result, path?: string): Result {
     if (this.readFailure === 0 || nextFraction(this.#options.random) >= this.readFailure)
       return result;
-    this.hasFailedRead = true;
+    this.failedReadMs = this.#now();
     const syscall = path === undefined ? 'read' : 'scandir';
     throw Object.assign(new Error(`EIO: i/o error, ${syscall}`), {
       code: 'EIO',
@@ -232,8 +237,8 @@ export class Volume {
 
   /** Called when the process has ended. */
   kill(isPowerCut: boolean): void {
-    this.hasFailedRead = false;
-    this.hasFailedWrite = false;
+    this.failedReadMs = Number.NEGATIVE_INFINITY;
+    this.failedWriteMs = Number.NEGATIVE_INFINITY;
     for (const disk of this.#folders.values()) {
       // Make deletions durable first, or deleted files could reappear and exceed the capacity. A real file system also
       // reuses blocks only after their release is durable.

@@ -16,8 +16,10 @@ import { filterByRange } from '../store-test/checker/model.ts';
 import type { StoreEvent } from '../store-test/checker/timeline.ts';
 import type { Client } from './client.ts';
 import type { CallError, Sender } from './connection.ts';
+import type { Exemption } from './exemptions.ts';
 import type { MemberProcess } from './machine.ts';
 import type { Operation } from './operations.ts';
+import type { FailedCall } from './rejections.ts';
 import { isAllowed } from './users-model.ts';
 import { show } from './world.ts';
 
@@ -30,13 +32,22 @@ interface Watch {
   until: number;
   /** Whether the watch's last message was a fragment. */
   isInMessage: boolean;
-  /** The member's state and counters when the watch was created. */
-  readonly initial: MemberProcess['counts'] & {
-    readonly ms: number;
-    readonly compactRevision: number;
-    readonly writtenBytes: number;
-  };
+  /** The member's counters and compact revision when the watch was created. */
+  readonly initial: MemberProcess['counts'] & { readonly compactRevision: number };
+  /** The member's state when it was last known to have the history that the watch needs. */
+  checkpoint: Checkpoint;
 }
+
+interface Checkpoint {
+  readonly ms: number;
+  /** The member's keyspace, which installing a snapshot replaces. */
+  readonly keyspace: object;
+  readonly writtenBytes: number;
+}
+
+/** A lower bound on the first revision that a watch has not received yet. */
+const nextRevisionOf = ({ from, until, seen }: Watch): number =>
+  Math.max(from, until + 1, (seen.at(-1)?.revision ?? 0) + 1);
 
 const watchOperation = { method: 'Watch/Watch', text: 'Watch' };
 
@@ -120,6 +131,28 @@ export class WatchStream {
       this.#watches.delete(id);
       if (compactRevision > 0) this.#checkCancellation(watch, compactRevision);
     }
+    const { keyspace } = this.client.connection.frontend.machine;
+    for (const each of this.#watches.values())
+      if (keyspace.compactRevision <= nextRevisionOf(each)) each.checkpoint = this.#checkpoint();
+  }
+
+  #checkpoint(): Checkpoint {
+    const { keyspace } = this.client.connection.frontend.machine;
+    const ms = this.client.context.world.clock.now();
+    return { ms, keyspace, writtenBytes: keyspace.sizes.writtenBytes };
+  }
+
+  /** Describes the stream as a call that begins now, because only a current cause justifies an error. */
+  #asCall(requestBytes = 0): Omit<FailedCall, 'error'> {
+    const { connection, context, name } = this.client;
+    return {
+      connection,
+      method: watchOperation.method,
+      text: `${name}: Watch`,
+      requestBytes,
+      startMs: context.world.clock.now(),
+      timeoutMs: Number.POSITIVE_INFINITY,
+    };
   }
 
   #begin(id: number, revision: number, { canceled, cancelReason }: WatchResponse): void {
@@ -131,7 +164,12 @@ export class WatchStream {
     if (canceled) {
       const message = cancelReason.replace(/^rpc error: .* desc = /, '');
       const code = /too many/.test(message) ? codes.resourceExhausted : codes.unknown;
-      const completed = { reply: { error: { code, message } }, local: states, hasWaited: false };
+      const completed = {
+        reply: { error: { code, message } },
+        local: states,
+        hasWaited: false,
+        call: this.#asCall(request.key.length + request.rangeEnd.length),
+      };
       if (!client.isRejectedLocally({ isPermitted, request: new Uint8Array(0) }, completed))
         this.#fail(
           `the watch request ${show(request)} of ${client.name} was rejected: ${cancelReason}`,
@@ -142,15 +180,19 @@ export class WatchStream {
     if (!client.mayBePermitted({ isPermitted }, states))
       this.#fail(`the watch ${name} was created, although its user may not read the watched keys`);
     const { process, frontend } = client.connection;
-    const { compactRevision, sizes } = frontend.machine.keyspace;
-    const initial = {
-      ...process.counts,
-      ms: process.clock.now(),
-      compactRevision,
-      writtenBytes: sizes.writtenBytes,
-    };
+    const { compactRevision } = frontend.machine.keyspace;
+    const initial = { ...process.counts, compactRevision };
     const from = request.startRevision || revision + 1;
-    this.#watches.set(id, { name, request, from, seen: [], until: 0, isInMessage: false, initial });
+    this.#watches.set(id, {
+      name,
+      request,
+      from,
+      seen: [],
+      until: 0,
+      isInMessage: false,
+      initial,
+      checkpoint: this.#checkpoint(),
+    });
   }
 
   #receiveEvents(watch: Watch, { events, fragment, header }: WatchResponse): void {
@@ -194,10 +236,10 @@ export class WatchStream {
   }
 
   /** A member may cancel a watch as compacted only if the next events are no longer available, or too large. */
-  #checkCancellation({ name, request, from, initial }: Watch, compactRevision: number): void {
+  #checkCancellation(watch: Watch, compactRevision: number): void {
+    const { name, request, from, initial } = watch;
     const { world, modelHistory } = this.client.context;
-    const { process, frontend } = this.client.connection;
-    const { keptHistoryMs, revisionBytes } = process.thresholds;
+    const { process } = this.client.connection;
     world.reach('a watch ends as compacted');
     world.log(`  the watch ${name} ends as compacted at ${compactRevision}`);
     const last = modelHistory.model.timeline.revisions.get(compactRevision - 1) ?? [];
@@ -207,20 +249,31 @@ export class WatchStream {
     )
       return void world.recordExemption('largeRevision');
     const isCompacted =
-      from < compactRevision && compactRevision <= modelHistory.model.state.compactRevision;
+      nextRevisionOf(watch) < compactRevision &&
+      compactRevision <= modelHistory.model.state.compactRevision;
     if (isCompacted && from < initial.compactRevision) return;
-    const isLost =
-      process.counts.snapshots > 0 ||
-      process.clock.now() - initial.ms >= keptHistoryMs ||
-      frontend.machine.keyspace.sizes.writtenBytes - initial.writtenBytes > revisionBytes;
-    if (isCompacted && isLost) return void world.recordExemption('lostHistory');
+    const cause = isCompacted ? this.#causeOfLostHistory(watch) : null;
+    if (cause !== null) return void world.recordExemption(cause);
     const detail = `the watch ${name} from revision ${from} ends as compacted at ${compactRevision}`;
     world.fail('a watch that keeps up is not cancelled', detail);
+  }
+
+  /** A member retains compacted history for a watch, within limits of time and memory, unless a snapshot replaces it. */
+  #causeOfLostHistory(watch: Watch): Exemption | null {
+    const { keptHistoryMs, revisionBytes } = this.client.connection.process.thresholds;
+    const [before, now] = [watch.checkpoint, this.#checkpoint()];
+    if (now.keyspace !== before.keyspace) return 'replacedHistory';
+    const compactedMs = this.client.context.modelHistory.compactedMs(nextRevisionOf(watch));
+    const isExpired = now.ms - Math.max(before.ms, compactedMs) >= keptHistoryMs;
+    const isTooLarge = now.writtenBytes - before.writtenBytes > revisionBytes;
+    return isExpired || isTooLarge ? 'lostHistory' : null;
   }
 
   #end(error: CallError | null): void {
     this.isOpen = false;
     for (const watch of this.#watches.values()) this.#check(watch);
+    if (error?.code === codes.unavailable)
+      this.client.context.rejections.checkUnavailable({ ...this.#asCall(), error });
     if (error?.code === codes.internal)
       this.#fail(
         `the watch stream of ${this.client.name} ends with an internal error: ${error.message}`,

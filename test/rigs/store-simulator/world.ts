@@ -82,6 +82,8 @@ export class World {
   violation: Violation | null = null;
   /** Whether the workload and fault phase has ended. */
   isWorkloadOver = false;
+  /** Whether a key was changed on one member only, which any member may report. */
+  hasDivergence = false;
 
   #firstDayMs = Date.UTC(2026, 0);
   /** For each coverage point, an action to run the next time it is reached. */

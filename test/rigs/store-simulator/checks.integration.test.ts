@@ -1,0 +1,88 @@
+/** Seeds one bug for each check that tolerates errors, to show that the check can fail. */
+
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { apiError } from '../../../src/store/api/errors.ts';
+import { MemoryShare } from '../../../src/store/rpc/memory-shares.ts';
+import { Member } from '../../../src/store/server/member/member.ts';
+import { SpaceReports, verdicts } from '../../../src/store/server/space/reports.ts';
+import { RetainedHistory } from '../../../src/store/server/watches/retained-history.ts';
+import { firstViolation, type PlanOverrides, repeat } from './directed-plans.ts';
+
+const readsAndWrites: PlanOverrides = { steps: repeat(10, 'put', 'range') };
+
+for (const [name, rule] of [
+  ['noLeader', /^UNAVAILABLE is returned only for a cause: "etcdserver: no leader"/],
+  ['tooManyRequests', /^a request is rejected only under overload: "etcdserver: too many/],
+] as const) {
+  test(`the store simulator detects a healthy member that rejects some writes with ${name}`, async (t) => {
+    // Wait until the start of the members no longer counts as a fault.
+    const plan = { ...readsAndWrites, gapMs: 500 };
+    assert.equal(await firstViolation(plan, 1), 'nothing');
+    const { proposeAndReply } = Member.prototype;
+    let count = 0;
+    t.mock.method(
+      Member.prototype,
+      'proposeAndReply',
+      function (this: Member, ...[kind, request, call]: Parameters<typeof proposeAndReply>) {
+        if (++count % 3 === 0) call.fail(apiError(name));
+        else proposeAndReply.call(this, kind, request, call);
+      },
+    );
+    assert.match(await firstViolation(plan, 1), rule);
+  });
+}
+
+test('the store simulator detects a leak in a memory pool', async (t) => {
+  t.mock.method(MemoryShare.prototype, 'release', () => {});
+  assert.match(await firstViolation(readsAndWrites, 1), /holds [1-9]\d* bytes for requests/);
+});
+
+test('the store simulator detects a write that waits for ample disk space while a member has a fault', async (t) => {
+  const plan: PlanOverrides = {
+    capacities: [4_000_000, 4_000_000, 4_000_000],
+    thresholds: { spaceWaitMs: 2000, sizeWaitMs: 1000 },
+    steps: ['put', 'put', 'pause'],
+  };
+  assert.equal(await firstViolation(plan, 1), 'nothing');
+  // Only the first write waits, and it times out while the pause still counts as a fault.
+  const { ask } = SpaceReports.prototype;
+  let first: unknown;
+  t.mock.method(
+    SpaceReports.prototype,
+    'ask',
+    function (this: SpaceReports, ...[estimate, hasPut, call]: Parameters<typeof ask>) {
+      first ??= call;
+      return call === first ? verdicts.wait : ask.call(this, estimate, hasPut, call);
+    },
+  );
+  assert.match(await firstViolation(plan, 1), /^a write waits for space only when space is short/);
+});
+
+test('the store simulator detects a member that stops retaining history for watches after it has installed a snapshot', async (t) => {
+  const plan: PlanOverrides = {
+    flags: ['--snapshot-count=5'],
+    gapMs: 30,
+    thresholds: { liveBytes: 200, unreadBytes: 100 },
+    steps: ['partition', ...repeat(40, 'fill'), ...repeat(30, 'watch', 'stall', 'fill', 'clear')],
+  };
+  assert.equal(await firstViolation(plan, 2), 'nothing');
+  const { dropBefore, retain } = RetainedHistory.prototype;
+  const replaced = new WeakSet<RetainedHistory>();
+  t.mock.method(
+    RetainedHistory.prototype,
+    'dropBefore',
+    function (this: RetainedHistory, first: number) {
+      if (first === Number.POSITIVE_INFINITY && this.firstRevision === first) replaced.add(this);
+      dropBefore.call(this, first);
+    },
+  );
+  t.mock.method(
+    RetainedHistory.prototype,
+    'retain',
+    function (this: RetainedHistory, ...[keyspace]: Parameters<typeof retain>) {
+      if (!replaced.has(this)) retain.call(this, keyspace);
+    },
+  );
+  assert.match(await firstViolation(plan, 20), /^a watch that keeps up is not cancelled/);
+});

@@ -1,0 +1,91 @@
+/**
+ * Checks that each UNAVAILABLE and RESOURCE_EXHAUSTED error has a cause. The model cannot predict these errors, so
+ * without these rules a member could reject any request.
+ */
+
+import { callBytes, type MemoryPool } from '../../../src/store/rpc/memory-shares.ts';
+import { requestTimeoutMs } from '../../../src/store/server/member/member.ts';
+import type { Cluster } from './cluster.ts';
+import type { CallError, Connection } from './connection.ts';
+import type { Exemption } from './exemptions.ts';
+import type { Machine } from './machine.ts';
+import type { SpaceRules } from './space-rules.ts';
+import type { World } from './world.ts';
+
+/** An RPC that has just failed. */
+export interface FailedCall {
+  readonly connection: Connection;
+  readonly method: string;
+  readonly text: string;
+  readonly requestBytes: number;
+  readonly startMs: number;
+  readonly timeoutMs: number;
+  readonly error: CallError;
+}
+
+/**
+ * Whether a memory pool explains a rejection. One connection may use half of a pool, and a member may hold two copies
+ * of a request. The memory of a partly built response is already released, so only its pool's flag shows the shortage.
+ * The audit checks that the pools do not leak.
+ */
+function isShortOfMemory({ connection, requestBytes }: FailedCall): boolean {
+  const { calls, requests, answers } = connection.pools;
+  const isFull = ({ heldBytes, limitBytes }: MemoryPool): boolean =>
+    2 * (heldBytes + requestBytes) + callBytes > limitBytes;
+  return isFull(calls) || isFull(requests) || answers.wasExhausted;
+}
+
+export class RejectionRules {
+  readonly #world: World;
+  readonly #cluster: Cluster;
+  readonly #space: SpaceRules;
+
+  constructor(world: World, cluster: Cluster, space: SpaceRules) {
+    this.#world = world;
+    this.#cluster = cluster;
+    this.#space = space;
+  }
+
+  checkUnavailable(call: FailedCall): void {
+    const cause = this.#causeOfUnavailable(call) ?? this.#causeOfShedding(call);
+    this.#require(cause, 'UNAVAILABLE is returned only for a cause', call);
+  }
+
+  checkOverloaded(call: FailedCall): void {
+    const cause = isShortOfMemory(call) ? 'memoryLimit' : this.#causeOfShedding(call);
+    this.#require(cause, 'a request is rejected only under overload', call);
+  }
+
+  #causeOfUnavailable({ connection, method, startMs }: FailedCall): Exemption | null {
+    if (!connection.isOpen) return 'closedConnection';
+    const { machines, elections, activeFaults } = this.#cluster;
+    const faulty = machines.filter(({ name }) => activeFaults.has(name, startMs));
+    if (connection.process.isFaulty() || this.#disrupts(faulty, connection)) return 'faultOnPath';
+    const machine = machines.find(({ name }) => name === connection.process.name) as Machine;
+    if (elections.wasLeaderless(machine, startMs)) return 'noLeader';
+    if (method.startsWith('Cluster/') && faulty.length > 0) return 'unsafeMembership';
+    const short = machines.filter((it) => this.#space.isLowOnSpace(it));
+    return this.#disrupts([...faulty, ...short], connection) ? 'fullDiskOnPath' : null;
+  }
+
+  /** Whether a call needs one of these members: they include its member or the leader, or the rest is not a quorum. */
+  #disrupts(machines: readonly Machine[], { process }: Connection): boolean {
+    return (
+      machines.some((it) => it.name === process.name || it === this.#cluster.leader) ||
+      !this.#cluster.isMinority(machines)
+    );
+  }
+
+  /** A member's queues keep a request for at least half of its timeout. */
+  #causeOfShedding({ startMs, timeoutMs }: FailedCall): Exemption | null {
+    const waitedMs = this.#world.clock.now() - startMs;
+    const isShort = timeoutMs < requestTimeoutMs;
+    return isShort && waitedMs >= timeoutMs / 2 - 1 ? 'shortDeadline' : null;
+  }
+
+  #require(cause: Exemption | null, rule: string, call: FailedCall): void {
+    if (cause !== null) return void this.#world.recordExemption(cause);
+    const waitedMs = Math.round(this.#world.clock.now() - call.startMs);
+    this.#world.fail(rule, `"${call.error.message}" after ${waitedMs} ms. Request: ${call.text}`);
+  }
+}

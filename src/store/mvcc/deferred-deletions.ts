@@ -236,7 +236,7 @@ export class DeferredDeletions {
     const owner = this.#owner;
     const versions = owner.versions;
     const taken = yield* deletion.take(versions, range, limit);
-    if (isCollected) this.#thresholds.onMode?.('a deletion is carried out after its compaction');
+    if (isCollected) this.#thresholds.onMode?.('a deferred deletion runs after its compaction');
     // If `isCollected`, the deletion's revision is compacted, so the removed versions are not copied to the history.
     // Tombstones are then needed only if the deletion is at exactly the compacted revision, because a watch can still
     // start at that revision.

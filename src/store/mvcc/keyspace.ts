@@ -371,7 +371,7 @@ export class Keyspace {
     };
     this.#record(key, before, replaced, after, bytes);
     if (isSeparate) {
-      this.thresholds.onMode?.('a value is kept apart');
+      this.thresholds.onMode?.('a value is stored separately from its key');
       values.set(valueKey(after), bytes);
     }
     // If the same transaction has deleted the key, remove the tombstone. The new version has the same key and revision,
@@ -425,7 +425,7 @@ export class Keyspace {
     if (first.length === 0) return 0;
     const count = yield* awaited(newest.live.count(range));
     if (!(yield* this.deferred.mayAdd(newest, range, count, this.#revision + 1))) {
-      this.thresholds.onMode?.('a deletion finds no place');
+      this.thresholds.onMode?.('a deletion exceeds the limit of deferred deletions');
       return yield* this.#deleteNow(range, newest);
     }
     yield* this.leases.detach(range, this.thresholds.stepEntries);

@@ -6,7 +6,7 @@ import { simulateIdentity } from './run.ts';
 const description = `Simulates two clusters with the same node names, on virtual time. Nodes are crashed, wiped, rolled
 back to older copies of their data and cloned, and addresses are redirected to the other cluster.
 The clusters' histories must never mix. While a majority keeps its data, no acknowledged write may be
-lost, and every node must recover. A "reckless" run injects any fault into any node, so it may lose
+lost, and every node must recover. An unrestricted run injects any fault into any node, so it may lose
 writes. A single run prints its trace.`;
 
 export function identityCommand(args: readonly string[]): Promise<number> {
@@ -14,11 +14,11 @@ export function identityCommand(args: readonly string[]): Promise<number> {
     flag: 'identity',
     description,
     async run(seed) {
-      const { violation, trace, isReckless, acknowledged } = await simulateIdentity(seed);
-      const counts = { runs: 1, reckless: Number(isReckless), acknowledged };
+      const { violation, trace, isUnrestricted, acknowledged } = await simulateIdentity(seed);
+      const counts = { runs: 1, unrestricted: Number(isUnrestricted), acknowledged };
       return { violation, trace, counts };
     },
-    summarize: ({ runs, reckless, acknowledged }) =>
-      `${runs} runs, ${reckless} of them reckless, ${acknowledged} acknowledged writes`,
+    summarize: ({ runs, unrestricted, acknowledged }) =>
+      `${runs} runs, ${unrestricted} of them unrestricted, ${acknowledged} acknowledged writes`,
   });
 }

@@ -2,7 +2,7 @@
  * Injects faults into the hosts of a simulated cluster.
  *
  * In a normal run, a majority keeps its data, and a disk is rolled back only to a copy that the other members can
- * recognise as stale. In a reckless run, any fault can hit any node, and writes may be lost.
+ * recognise as stale. In an unrestricted run, any fault can hit any node, and writes may be lost.
  */
 
 import { localPosition } from '../../../src/cluster/identity/positions.ts';
@@ -31,7 +31,7 @@ export const faultKinds = [
   'rollback',
   'clone',
   'stranger',
-  'damage',
+  'corruption',
 ] as const;
 export type FaultKind = (typeof faultKinds)[number];
 
@@ -54,7 +54,7 @@ export class FaultInjector {
   readonly #world: World;
   readonly #site: readonly Machine[];
   readonly #otherCluster: readonly Machine[];
-  readonly #isReckless: boolean;
+  readonly #isUnrestricted: boolean;
   readonly #copies = new Map<Machine, DiskCopy>();
   readonly #losses = new Map<Machine, DataLoss>();
   /** One function for each active fault, which ends that fault. */
@@ -66,12 +66,12 @@ export class FaultInjector {
     world: World,
     site: readonly Machine[],
     otherCluster: readonly Machine[],
-    isReckless: boolean,
+    isUnrestricted: boolean,
   ) {
     this.#world = world;
     this.#site = site;
     this.#otherCluster = otherCluster;
-    this.#isReckless = isReckless;
+    this.#isUnrestricted = isUnrestricted;
   }
 
   inject(fault: FaultKind): void {
@@ -86,12 +86,12 @@ export class FaultInjector {
         return this.#partition(targets.map(({ address }) => address));
       case 'wipe':
       case 'rollback':
-        return this.#loseData(this.#isReckless ? targets : [machine], fault === 'wipe');
+        return this.#loseData(this.#isUnrestricted ? targets : [machine], fault === 'wipe');
       case 'clone':
         return this.#clone(machine);
       case 'stranger':
         return this.#misroute(machine);
-      case 'damage':
+      case 'corruption':
         for (const each of targets) this.#corrupt(each);
         return;
     }
@@ -134,7 +134,7 @@ export class FaultInjector {
   takeCopies(): void {
     for (const machine of this.#site) {
       const core = machine.process?.core;
-      if (!core || (machine.hasLostData && !this.#isReckless)) continue;
+      if (!core || (machine.hasLostData && !this.#isUnrestricted)) continue;
       const generation = generationOf(machine);
       this.#copies.set(machine, {
         disk: machine.copyDisk(),
@@ -170,7 +170,7 @@ export class FaultInjector {
 
   /** @param copy null for an empty disk */
   #replaceDisk(machine: Machine, copy: DiskCopy | null): void {
-    if (!this.#isReckless && !this.#mayLoseData(machine, copy)) return;
+    if (!this.#isUnrestricted && !this.#mayLoseData(machine, copy)) return;
     const isAdmitted = bindingOf(savedCluster(machine), machine.node)?.isAdmitted === true;
     const restoresOriginal = isAdmitted && !machine.hasLostData && this.#chance(0.3);
     const generation = generationOf(machine) + (isAdmitted ? 1 : 0);
@@ -229,7 +229,7 @@ export class FaultInjector {
     // A repair is unsafe while there is a clone and some member has lost its data. The clone could approve the repair
     // on behalf of that member, and then disappear.
     const isUnsafe = this.clones.size > 0 && this.#site.some((it) => it.hasLostData);
-    if (!process?.replica || machine.hasLostData || (isUnsafe && !this.#isReckless)) return;
+    if (!process?.replica || machine.hasLostData || (isUnsafe && !this.#isUnrestricted)) return;
     log(`${machine.address} detects corruption`);
     process.guard.reportFileHealth('a file is damaged', false);
     process.guard.requestRepair(async (approval) => {
@@ -266,15 +266,15 @@ export class FaultInjector {
   }
 
   /**
-   * Starts a second node from a copy of a member's disk, at another address. In a reckless run (one without limits on
-   * faults), traffic for the member may be redirected to this clone.
+   * Starts a second node from a copy of a member's disk, at another address. In an unrestricted run,
+   * traffic for the member may be redirected to this clone.
    */
   #clone(machine: Machine): void {
     const { hosts, log } = this.#world;
     if (machine.hasLostData || savedCluster(machine) === null) return;
     const address = `${machine.address}-clone${++this.#cloneCount}`;
     const clone = new Machine(this.#world, machine.node, address, machine.addresses);
-    const isRedirected = this.#isReckless && this.#chance(0.5);
+    const isRedirected = this.#isUnrestricted && this.#chance(0.5);
     clone.disk = machine.copyDisk();
     clone.hasLostData = true;
     clone.start();

@@ -1,7 +1,7 @@
 /**
  * One run of `raftwright simulate --identity`: a cluster bootstraps next to another cluster with the same node names,
  * and serves writes while faults are injected. No node may ever combine writes from two diverged logs. Unless the run
- * is reckless (has no limits on faults; see fault-injector.ts), no acknowledged write may be lost, no intact member may
+ * is unrestricted (see fault-injector.ts), no acknowledged write may be lost, no intact member may
  * be treated as having lost data, and every host must end up as a voter.
  */
 
@@ -19,7 +19,7 @@ import { createSite, type Machine, type World } from './site.ts';
 
 export interface IdentityResult {
   readonly seed: number;
-  readonly isReckless: boolean;
+  readonly isUnrestricted: boolean;
   /** The first rule that was broken, or null. */
   readonly violation: { readonly rule: string; readonly detail: string } | null;
   /** The events of the run, one per line. */
@@ -46,7 +46,7 @@ class Run {
   readonly #seed: number;
   readonly #clock = new VirtualClock();
   readonly #random: Random;
-  readonly #isReckless: boolean;
+  readonly #isUnrestricted: boolean;
   readonly #site: readonly Machine[];
   readonly #otherCluster: readonly Machine[];
   readonly #faults: FaultInjector;
@@ -65,7 +65,7 @@ class Run {
     const clock = this.#clock;
     this.#seed = seed;
     this.#random = random;
-    this.#isReckless = nextFraction(random) < 0.3;
+    this.#isUnrestricted = nextFraction(random) < 0.3;
     const world: World = {
       clock,
       random,
@@ -78,21 +78,21 @@ class Run {
         const reason = admissionStatus.kind === 'lost' ? `: ${admissionStatus.reason}` : '';
         this.#log(`  ${machine.address} is ${admissionStatus.kind}${reason}`);
         const isIntact =
-          !machine.hasLostData && !this.#isReckless && machine.process?.guard.cluster;
+          !machine.hasLostData && !this.#isUnrestricted && machine.process?.guard.cluster;
         if (reason !== '' && isIntact && !this.#isDisplaced(machine))
           this.#fail('an intact member is not treated as having lost data', reason.slice(2));
       },
       onHalted: ({ address }, reason) => {
-        // A reckless run (one with no limits on faults) may lose committed entries. A node is then expected to halt if
+        // An unrestricted run may lose committed entries. A node is then expected to halt if
         // it detects that the leader lacks them.
-        if (this.#isReckless) this.#log(`  ${address} halts: ${reason.split('\n')[0]}`);
+        if (this.#isUnrestricted) this.#log(`  ${address} halts: ${reason.split('\n')[0]}`);
         else this.#fail('no node stops by itself', `${address}: ${reason}`);
       },
     };
     const count = this.#pick([3, 3, 5]);
     this.#site = createSite(world, 'a', count);
     this.#otherCluster = createSite(world, 'b', count);
-    this.#faults = new FaultInjector(world, this.#site, this.#otherCluster, this.#isReckless);
+    this.#faults = new FaultInjector(world, this.#site, this.#otherCluster, this.#isUnrestricted);
   }
 
   async run(): Promise<IdentityResult> {
@@ -111,11 +111,11 @@ class Run {
     await this.#injectFaults(kinds);
     this.#log('the faults end');
     this.#faults.end();
-    if (this.#isReckless) await this.#advance(10_000);
+    if (this.#isUnrestricted) await this.#advance(10_000);
     else await this.#recover(hasOtherCluster ? [...this.#site, ...this.#otherCluster] : this.#site);
     return {
       seed: this.#seed,
-      isReckless: this.#isReckless,
+      isUnrestricted: this.#isUnrestricted,
       violation: this.#violation,
       trace: this.#trace,
       acknowledged: this.#acknowledgedAt(this.#site[0] as Machine).length,
@@ -243,7 +243,7 @@ class Run {
       if (voters.includes(asNodeId(reader.node))) this.#serving.add(reader);
       const seen = new Set(outcome.result.split(' '));
       const lost = before.find((write) => !seen.has(write));
-      if (lost === undefined || this.#isReckless) return;
+      if (lost === undefined || this.#isUnrestricted) return;
       this.#fail('no acknowledged write is lost', `a read at ${reader.address} lacks ${lost}`);
     });
   }

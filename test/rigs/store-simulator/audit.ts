@@ -206,7 +206,7 @@ export class Audit {
     if (machines.some(isWaiting)) {
       await world.until(() => unhealthy().length === 0, 10_000);
       if (machines.some((it) => isWaiting(it) && it.health.reportedMs !== null))
-        world.reach('a member has healed too often');
+        world.reach('a member reaches the daily repair limit');
     }
     world.skipDay();
     await this.#waitFor(
@@ -217,7 +217,8 @@ export class Audit {
       await this.#retryAt(machine, 'the check for a CORRUPT alarm', (root) =>
         hasNoAlarm(root, corruptAlarm),
       );
-    if (machines.every(({ health }) => health.wasRepaired)) world.reach('all members have healed');
+    if (machines.every(({ health }) => health.wasRepaired))
+      world.reach('all members have repaired themselves');
   }
 
   async #testTransientFaults(): Promise<void> {
@@ -259,7 +260,7 @@ export class Audit {
       await world.until(() => false, 1000);
     }
     const corrupted = machines.filter(({ health }) => health.reportedMs !== null);
-    if (corrupted.length > 1) world.reach('a damaged majority keeps its files');
+    if (corrupted.length > 1) world.reach('a corrupted majority keeps its files');
   }
 
   async #checkMembers(): Promise<void> {
@@ -482,7 +483,7 @@ export class Audit {
       () => `the corruption of ${machine.name} is not detected`,
     );
     if (`${[...modelHistory.reportedCorrupt]}` === member.node)
-      world.reach('a damaged member is found');
+      world.reach('the hash check finds a diverged member');
     else
       world.fail(
         'the hash check never reports an intact member as corrupt',
@@ -491,6 +492,6 @@ export class Audit {
     if (this.#context.plan.victims === 'none') return;
     await this.#awaitRepairs();
     await this.#checkMembers();
-    world.reach('a member with other keys heals');
+    world.reach('a diverged member repairs itself');
   }
 }

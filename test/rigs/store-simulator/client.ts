@@ -189,7 +189,7 @@ export class Client {
     const { code, message } = call.error;
     if (code === codes.unavailable) rejections.checkUnavailable(call);
     else if (code !== codes.internal) return false;
-    else if (this.connection.process.isFaulty()) world.recordExemption('troubled');
+    else if (this.connection.process.isFaulty()) world.recordExemption('faultyMember');
     else world.fail('no call has an internal error', `${call.text}: ${message}`);
     return true;
   }
@@ -275,7 +275,7 @@ export class Client {
       return operation.request.length + 30 > plan.maxRequestBytes;
     if (error.code === codes.resourceExhausted) {
       const { process, frontend } = this.connection;
-      world.reach('a request is refused for memory');
+      world.reach('a request is rejected as overload');
       if (process.spaceTimeoutMs === world.clock.now() && needsSpace(operation)) {
         if (!this.#isOverQuota(operation, local, hasWaited))
           space.checkLongWait(process.name, operation, local);
@@ -288,7 +288,7 @@ export class Client {
       return true;
     }
     if (this.#isRejectedForUser(operation, error, local)) {
-      world.reach('a request is refused for its user');
+      world.reach('a request is rejected by access control');
       return true;
     }
     return operation.faults?.some((fault) => isError(error, fault)) ?? false;
@@ -301,11 +301,11 @@ export class Client {
   ): boolean {
     const { world, space } = this.context;
     if (this.#isOverQuota(write, states, hasWaited)) {
-      world.reach('a write is refused for the quota');
+      world.reach('a write is rejected for exceeding the quota');
       return true;
     }
     if (!needsSpace(write)) return false;
-    world.reach('a write is refused for a disk');
+    world.reach('a client gets NOSPACE for a full disk');
     space.checkRejection(this.connection.process.name, write, states);
     return true;
   }

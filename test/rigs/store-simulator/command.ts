@@ -14,7 +14,7 @@ import { type StoreResult, simulateStore } from './run.ts';
 import { shrinkRun } from './shrink-run.ts';
 import { soakStore } from './soak.ts';
 import { randomizedNames } from './thresholds.ts';
-import { allModes, modeAliases, type Violation } from './world.ts';
+import { allModes, type Violation } from './world.ts';
 
 const help = `Usage: raftwright simulate --store [--seed N | --seeds FROM..TO] [flags]
 
@@ -175,11 +175,11 @@ class Tally {
     this.#print = printLine;
   }
 
-  add({ seed, violation, trace, reached, excused, revisions }: StoreResult): void {
+  add({ seed, violation, trace, reached, exempted, revisions }: StoreResult): void {
     this.runs++;
     this.#revisions += revisions;
     addRun(this.#modes, reached);
-    addRun(this.#exemptions, excused);
+    addRun(this.#exemptions, exempted);
     if (trace.length > 0) this.#print(trace.join('\n'));
     if (violation === null) return;
     this.failures.push({ seed, ...violation });
@@ -188,14 +188,10 @@ class Tally {
 
   json(): string {
     const { runs, failures } = this;
-    const aliases = Object.entries(modeAliases).map(([alias, mode]) => [
-      alias,
-      this.#modes.get(mode),
-    ]);
     return JSON.stringify({
       runs,
       revisions: this.#revisions,
-      modes: Object.fromEntries([...this.#modes, ...aliases]),
+      modes: Object.fromEntries(this.#modes),
       exemptions: Object.fromEntries(this.#exemptions),
       failures,
     });

@@ -57,12 +57,12 @@ export class CorruptionInjector {
       // several of these files, or loses one before it has joined the cluster. A single-member cluster without
       // cluster.json is mistaken for a directory of release 0.2.0, and gets a new identity.
       const skipsJsonFiles = !health.isHealthy || this.#cluster.machines.length === 1;
-      if (skipsJsonFiles) world.recordExemption('sparedJson');
+      if (skipsJsonFiles) world.recordExemption('intactIdentityFiles');
       const corruption = corruptFile(volume, rng, skipsJsonFiles);
       if (corruption === null) continue;
-      if (machine === this.#cluster.leader && !isStopped) world.reach('a leader is damaged');
+      if (machine === this.#cluster.leader && !isStopped) world.reach('a leader is corrupted');
       if (!health.isHealthy && !health.isCorrupted)
-        world.reach('a member is damaged while it joins');
+        world.reach('a member is corrupted while it joins');
       health.recordCorruption(corruption);
       this.#last = machine;
     }
@@ -113,7 +113,7 @@ export class CorruptionInjector {
     if (!machine.isBusy || !rng.chance(0.3)) return;
     world.clock.after(rng.between(0, 300), () => {
       if (!machine.isBusy) return;
-      if (machine.health.isCorrupted) world.reach('a crash interrupts a healing');
+      if (machine.health.isCorrupted) world.reach('a crash interrupts a repair');
       this.#cluster.killAndRestart(machine, rng);
     });
   }

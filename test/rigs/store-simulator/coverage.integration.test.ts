@@ -50,7 +50,7 @@ const rareCoveragePoints: readonly (readonly [readonly CoveragePoint[], PlanOver
     },
   ],
   [
-    ['a write tries its ranges first', 'a result is left out'],
+    ['a write checks the size of its ranges first', 'a result is omitted'],
     {
       gapMs: 1,
       maxRequestBytes: 3000,
@@ -65,7 +65,7 @@ const rareCoveragePoints: readonly (readonly [readonly CoveragePoint[], PlanOver
     },
   ],
   [
-    ['a write is refused for the quota', 'the leader compacts by itself'],
+    ['a write is rejected for exceeding the quota', 'the leader compacts automatically'],
     {
       initialMembers: 1,
       gapMs: 200,
@@ -77,13 +77,13 @@ const rareCoveragePoints: readonly (readonly [readonly CoveragePoint[], PlanOver
   [
     [
       'a full follower gets a snapshot',
-      'a member stays behind until keys are deleted',
-      'a full leader hands over',
+      'a member lags until keys are deleted',
+      'a full leader transfers leadership',
     ],
     oneSmallDiskPlan,
   ],
   [
-    ['little space causes a compaction'],
+    ['low space triggers a compaction'],
     { ...fullDiskPlan, initialMembers: 1, flags: ['--auto-compaction-mode=space'] },
   ],
   [
@@ -106,7 +106,11 @@ const rareCoveragePoints: readonly (readonly [readonly CoveragePoint[], PlanOver
     },
   ],
   [
-    ['the member waits for space', 'a file system has a hidden limit', 'a merge loses its space'],
+    [
+      'the member waits for space',
+      'a file system has a hidden limit',
+      'a merge is aborted for lack of space',
+    ],
     {
       initialMembers: 1,
       capacities: [300_000],
@@ -138,15 +142,18 @@ const rareCoveragePoints: readonly (readonly [readonly CoveragePoint[], PlanOver
   ],
   [['a user logs in'], { hasUsers: true, steps: ['setUpUsers', ...repeat(20, 'logIn')] }],
   [
-    ['all members have healed', 'a crash interrupts a healing'],
+    ['all members have repaired themselves', 'a crash interrupts a repair'],
     { ...selfRepairPlan, victims: 'inTurn', steps: repeat(9, 'fill', 'corrupt') },
   ],
   [
-    ['a member has healed too often', 'the files of earlier healings are deleted'],
+    [
+      'a member reaches the daily repair limit',
+      'the quarantined files of earlier repairs are deleted',
+    ],
     { ...selfRepairPlan, victims: 'same', steps: repeat(12, 'fill', 'corrupt') },
   ],
   [
-    ['a member is damaged while it joins'],
+    ['a member is corrupted while it joins'],
     {
       ...selfRepairPlan,
       victims: 'any',
@@ -155,13 +162,13 @@ const rareCoveragePoints: readonly (readonly [readonly CoveragePoint[], PlanOver
     },
   ],
   [
-    ['a damaged majority keeps its files'],
+    ['a corrupted majority keeps its files'],
     { ...selfRepairPlan, victims: 'majority', steps: repeat(3, 'corrupt') },
   ],
   [
     [
-      'five members pass the trial',
-      'members with timer flags pass the trial',
+      'five members pass the liveness test',
+      'members with timer flags pass the liveness test',
       'a member catches up in time by entries',
       'a member is added, promoted and removed in time',
     ],

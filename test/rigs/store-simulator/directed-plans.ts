@@ -87,7 +87,7 @@ export const fullDiskPlan: PlanOverrides = {
   steps: ['flood'],
 };
 
-/** Like `filling`, but one member has half the space of the others. */
+/** Like `fullDiskPlan`, but one member has half the space of the others. */
 export const oneSmallDiskPlan: PlanOverrides = {
   ...fullDiskPlan,
   capacities: [2_050_000, 4_100_000, 4_100_000],

@@ -81,7 +81,7 @@ export class ElectionChecker {
     const isFailover =
       this.#formerLeader !== null && this.#activeFaults.has(this.#formerLeader.name);
     if (isFailover && !this.#informed.has(first))
-      return void this.#world.recordExemption('unheardWinner');
+      return void this.#world.recordExemption('unknownNewLeader');
     const detail = `${first.name} begins term ${term}, although ${leader.name} and a quorum have no fault`;
     this.#world.fail('no unnecessary election is held', detail);
   }

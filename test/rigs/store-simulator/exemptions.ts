@@ -17,22 +17,22 @@ export const exemptions = {
   invalidToken: 'an auth token is rejected, because a member loses its tokens when it restarts',
   notRetriable:
     'a call fails although its deadline outlasts the fault: its disk fails or is full, or it is a write whose outcome is unknown',
-  troubled: 'a request or task fails on a member that is stopping, or whose disk is failing',
+  faultyMember: 'a request or task fails on a member that is stopping, or whose disk is failing',
   unmeasured:
     'the database size or quota check is inexact while the size is being measured or changed',
-  overtaken: 'a lock request fails because authentication is enabled while it runs',
-  ownLease: 'a lock request fails because the lease that the member created for it has ended',
+  authEnabled: 'a lock request fails because authentication is enabled while it runs',
+  implicitLease: 'a lock request fails because the lease that the member created for it has ended',
   largeRevision:
     "a watch is cancelled because the events of one revision exceed the member's size limit",
   replacedHistory: 'a watch is cancelled because a snapshot has replaced the history that it needs',
   lostHistory:
     'a watch is cancelled because its compacted history exceeds the limit of time or memory',
   // Exemptions from the checks of network traffic and elections.
-  refusedCommand: 'a command is forwarded again after it was rejected',
-  shortDetour: 'a small message is resent over a relay route',
-  newDetour:
+  rejectedCommand: 'a command is forwarded again after it was rejected',
+  smallRelayed: 'a small message is resent over a relay route',
+  relaySetup:
     'the liveness test allows extra time to set up a relay around a slow or lossy link to the leader',
-  unheardWinner:
+  unknownNewLeader:
     'after a faulty leader is replaced, a member campaigns before it has heard from the new leader',
   unmeasuredLoss:
     'half of the voters lose a packet from the leader at the same time, before their timeouts allow for packet loss',
@@ -45,7 +45,7 @@ export const exemptions = {
   failedRead: 'startup fails after EIO from a read',
   unreadableLeaders: 'several successive leaders step down, because reads fail on all disks',
   corruptMajority: 'the final audit is skipped because a majority is corrupted',
-  sparedJson:
+  intactIdentityFiles:
     'JSON identity files are exempt from corruption if the member is the only one, new or already corrupted',
   unknownDirectory:
     'an operator empties the corrupted directory of a member that is new, was wiped, or crashed during its repair',
@@ -55,16 +55,16 @@ export const exemptions = {
   reservedSpace:
     'a write times out because space is reserved for range deletions that a voter has not applied yet',
   fullLeader: 'an election is held because the leader is low on disk space',
-  hastyCopies:
+  undeferredCopies:
     'a write exceeds its size estimate because it hits the limit on deferred deletions, while disk space is plentiful',
   hiddenLimit: 'a disk counts as full for a while after ENOSPC, although it reports free space',
-  takenSpace:
+  externallyFilled:
     'a member waits for space after another program filled its disk, or after an injected ENOSPC',
   fullMinority:
     'a member fills its disk and waits for free space, but the remaining members still form a majority',
-  lacksTables:
+  noSpaceForTables:
     "a disk counts as full, because the leader's SSTables do not fit next to the member's own",
-  staysBehind:
+  laggingDiskGrows:
     "an operator adds space, because the leader's SSTables do not fit next to a member's own",
   longKeys:
     'a disk counts as full, because keys beyond the limits in the manual have enlarged the manifest',

@@ -286,14 +286,14 @@ export class LockCalls {
         );
         if (!isLost && !isError(error, 'leaseNotFound')) return false;
         // The client does not know the ID of an implicitly granted lease, so it cannot check this error.
-        if (lease === 0n) return world.recordExemption('ownLease');
+        if (lease === 0n) return world.recordExemption('implicitLease');
         return isLost
           ? this.#wasDeleted(lockKey, completed.since)
           : completed.since.some(({ leases }) => !leases.has(lease));
       },
     );
     this.#waiting.delete(lockRequest);
-    if (answer && isTaken) world.reach('a lock is handed over');
+    if (answer && isTaken) world.reach('a lock passes to a waiting client');
     return answer;
   }
 
@@ -326,7 +326,7 @@ export class LockCalls {
       if (completed.reply.error?.message === deadlineExceeded.message && !hasLeader)
         return void this.#context.world.recordExemption('noLeader');
       if (wasAuthEnabledDuringCall(completed))
-        return void this.#context.world.recordExemption('overtaken');
+        return void this.#context.world.recordExemption('authEnabled');
       this.#context.world.fail(
         rule,
         `${client.name} called ${text}, and received ${completed.reply.error?.message ?? show(completed.reply.answer)}`,

@@ -19,6 +19,7 @@ import {
 } from '../../../src/store/server/start/incarnations.ts';
 import { type Incarnation, startMember } from '../../../src/store/server/start/running.ts';
 import type { FrontendContext, Setup } from '../../../src/store/server/start/setup.ts';
+import type { Mode } from '../../../src/store/tuning/modes.ts';
 import { defaultThresholds, type Thresholds } from '../../../src/store/tuning/thresholds.ts';
 import type { Hosts } from '../network/hosts.ts';
 import type { ActiveFaults } from './active-faults.ts';
@@ -66,7 +67,10 @@ export interface MemberProcess {
   /** Whether the member has just had a disk error or is shutting down, in which case failed requests are expected. */
   readonly isFaulty: () => boolean;
   /** Counts events, such as snapshot installations, after which some checks must be relaxed. */
-  readonly counts: Record<'snapshots' | 'largeRevisions' | 'measurements' | 'hastyCopies', number>;
+  readonly counts: Record<
+    'snapshots' | 'largeRevisions' | 'measurements' | 'undeferredCopies',
+    number
+  >;
   /** When a write last timed out waiting for disk space. Load shedding returns the same error. */
   spaceTimeoutMs: number;
 }
@@ -78,6 +82,13 @@ const restartDelayMs = 500;
 
 /** How long after a disk error its effects may surface. A paused process reports the error up to 3 s late. */
 const diskErrorMs = 5000;
+
+/** The modes in which a deletion copies its keys earlier than its size estimate assumes. */
+const undeferredModes: readonly Mode[] = [
+  'a deletion exceeds the limit of deferred deletions',
+  'rewritten keys slow writes down',
+  'rewritten keys stop writes',
+];
 
 export class Machine {
   readonly name: string;
@@ -168,9 +179,10 @@ export class Machine {
           if (mode === 'the size is measured') process.counts.measurements++;
           if (mode === 'a write times out waiting for space')
             process.spaceTimeoutMs = world.clock.now();
-          if (mode === 'a message finds no space') this.lastDropMs = world.clock.now();
+          if (mode === 'a message is dropped for lack of space')
+            this.lastDropMs = world.clock.now();
           if (mode === 'the member waits for space') this.onNoSpace();
-          if (/^rewritten keys|finds no place/.test(mode)) process.counts.hastyCopies++;
+          if (undeferredModes.includes(mode)) process.counts.undeferredCopies++;
           if (mode === 'a scrub finds all files intact')
             this.health.recordScrub(!this.isFullyOperational);
           world.reach(mode);
@@ -191,7 +203,7 @@ export class Machine {
         snapshots: 0,
         largeRevisions: 0,
         measurements: 0,
-        hastyCopies: 0,
+        undeferredCopies: 0,
       },
       spaceTimeoutMs: Number.NEGATIVE_INFINITY,
     };
@@ -228,8 +240,8 @@ export class Machine {
         this.onQuarantine();
         world.reach(
           process.incarnations?.running.next.kind === 'setAside'
-            ? 'a running member heals'
-            : 'a member heals at its start',
+            ? 'a running member repairs itself'
+            : 'a member repairs itself at startup',
         );
         return this.health.trackRepair(quarantine);
       },
@@ -317,7 +329,7 @@ export class Machine {
     if (this.process !== process) return;
     const line = classify(level, fields);
     if (isFailure(line)) {
-      if (this.#explainsFailure(process, line)) world.recordExemption('troubled');
+      if (this.#explainsFailure(process, line)) world.recordExemption('faultyMember');
       else
         world.fail(
           'a healthy member logs no failure',
@@ -333,15 +345,15 @@ export class Machine {
       this.onNoSpace();
     }
     if (/quarantined files to free disk space/.test(message))
-      world.reach('files that were set aside make room');
+      world.reach('quarantined files are deleted to free space');
     if (message === 'deleted the quarantined files of earlier repairs')
-      world.reach('the files of earlier healings are deleted');
+      world.reach('the quarantined files of earlier repairs are deleted');
     if (message === 'this member is admitted to its cluster')
       this.#options.onAdmitted?.(`${fields?.['identity']}`);
     if (level === 'warn' && (line.kind === 'damage' || line.kind === 'repaired'))
       this.health.recordCorruptionReport(`${message}: ${line.cause}`, line.kind === 'repaired');
     if (level === 'warn' && line.kind === 'repaired')
-      world.reach('a member writes a damaged file again');
+      world.reach('a member rewrites a corrupt file');
     if (/do not prove that it belongs/.test(`${fields?.['cause']}`) && !this.health.hasJoined)
       world.clock.defer(() => this.#restartEmpty(process));
     if (level !== 'info' || /elected|the keys/.test(message))
@@ -400,7 +412,7 @@ export class Machine {
       world.fail('no member exits for lack of space', `${name}: ${failure}`);
     else if (this.#isRecent(this.volume.failedWriteMs)) {
       world.recordExemption('failedWrite');
-      world.reach('a failing disk ends a member');
+      world.reach('a member exits after a failed write');
     } else if (process.incarnations === null && this.#isRecent(this.volume.failedReadMs))
       world.recordExemption('failedRead');
     else world.fail('a running member exits only after a failed write', `${name}: ${failure}`);

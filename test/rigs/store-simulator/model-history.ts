@@ -198,7 +198,7 @@ export class ModelHistory {
     } else if (command[0] === commandKinds.ownCompact) {
       const { revision } = compactionRequest.decode(command, 1);
       this.#world.log(`  the leader compacts at ${revision}`);
-      this.#world.reach('the leader compacts by itself');
+      this.#world.reach('the leader compacts automatically');
       if (revision > model.state.compactRevision) model.compact(revision);
     } else if (command[0] === commandKinds.leaseExpire) {
       const { term, ids } = leaseExpiry.decode(command, 1);

@@ -60,8 +60,8 @@ export class NetworkLivenessTest {
     )
       await this.#testMembershipChanges();
     await this.#testFailover();
-    if (plan.initialMembers === 5) world.reach('five members pass the trial');
-    if (plan.network.electionMs > 0) world.reach('members with timer flags pass the trial');
+    if (plan.initialMembers === 5) world.reach('five members pass the liveness test');
+    if (plan.network.electionMs > 0) world.reach('members with timer flags pass the liveness test');
   }
 
   /**
@@ -108,7 +108,7 @@ export class NetworkLivenessTest {
     // Allow for two transfers of each value: one to the leader, and one from the leader to the followers.
     const links = others.map(({ name }) => linkName(name, leader?.name ?? name));
     const relayMs = Math.max(...links.map((link) => relaySetupMs(this.#network, link)));
-    if (relayMs > 0) world.recordExemption('newDetour');
+    if (relayMs > 0) world.recordExemption('relaySetup');
     const loadMs = 2 * transferMs(this.#network, plan.largeValueBytes) + relayMs;
     // Double the allowance, because a small put may wait for one large value, and then be batched with the next.
     await this.#withClients(others, 2 * loadMs, async (clients) => {

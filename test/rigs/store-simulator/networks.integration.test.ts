@@ -93,9 +93,9 @@ async function electionsAfterLoss(t: TestContext, electionMs: number): Promise<n
   let elections = 0;
   for (let variant = 1; variant <= 5; variant++) {
     const plan = directedPlan({ ...planWith({}), network, flags: timerFlags(network) }, variant);
-    const { violation, excused } = await simulatePlan(plan);
+    const { violation, exempted } = await simulatePlan(plan);
     assert.equal(violation, null);
-    if (excused.has('unmeasuredLoss')) elections++;
+    if (exempted.has('unmeasuredLoss')) elections++;
   }
   return elections;
 }

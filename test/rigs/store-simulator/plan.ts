@@ -19,7 +19,7 @@ import { generateTransientFault, type TransientFault } from './transient-faults.
 const weights = {
   put: 16,
   keepWriting: 1,
-  lurk: 6,
+  onBackgroundWork: 6,
   fill: 10,
   delete: 7,
   transact: 12,

@@ -115,7 +115,9 @@ export class RecoveryTest {
         rules.elections,
         `the cluster went through ${terms} terms and ${leaders} leaders during ${kind}`,
       );
-    world.reach(`a fault of ${target === 'all' ? 'all members' : 'one member'} passes`);
+    world.reach(
+      `the cluster recovers from a fault of ${target === 'all' ? 'all members' : 'one member'}`,
+    );
   }
 
   /**

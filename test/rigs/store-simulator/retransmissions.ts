@@ -46,8 +46,8 @@ export class RetransmissionCheck {
       const sentMs = carried.get(name);
       if (!isSmallRelayed) carried.set(name, this.#world.clock.now());
       if (sentMs === undefined) continue;
-      if (isSmallRelayed) this.#world.recordExemption('shortDetour');
-      else if (this.#refused.delete(name)) this.#world.recordExemption('refusedCommand');
+      if (isSmallRelayed) this.#world.recordExemption('smallRelayed');
+      else if (this.#refused.delete(name)) this.#world.recordExemption('rejectedCommand');
       else if (ignoredMs > sentMs - gapMs) this.#world.recordExemption('ignoredMessage');
       else
         this.#world.fail('no large payload is sent twice', `${from} sends ${name} to ${to} again`);

@@ -43,7 +43,7 @@ export interface StoreResult {
   /** How often the run reached each coverage point (a rare code path). */
   readonly reached: ReadonlyMap<CoveragePoint, number>;
   /** How often a check was waived, for each exemption in exemptions.ts. */
-  readonly excused: ReadonlyMap<Exemption, number>;
+  readonly exempted: ReadonlyMap<Exemption, number>;
   readonly revisions: number;
 }
 
@@ -67,8 +67,8 @@ export async function simulatePlan(plan: Plan): Promise<Omit<StoreResult, 'seed'
   } finally {
     process.off('unhandledRejection', onRejection);
   }
-  const { violation, trace, reached, excused } = world;
-  return { violation, trace, reached, excused, revisions: modelHistory.model.state.revision };
+  const { violation, trace, reached, exempted } = world;
+  return { violation, trace, reached, exempted, revisions: modelHistory.model.state.revision };
 }
 
 async function run(world: World, modelHistory: ModelHistory, plan: Plan): Promise<void> {

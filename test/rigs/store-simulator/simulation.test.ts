@@ -12,7 +12,7 @@ import { Rng } from './rng.ts';
 import { simulatePlan, simulateStore } from './run.ts';
 import { shrinkRun } from './shrink-run.ts';
 import { generateThresholds } from './thresholds.ts';
-import { allModes, modeAliases } from './world.ts';
+import { allModes } from './world.ts';
 
 const simulate = (...flags: string[]) =>
   run(repositoryFile('bin/raftwright'), ['simulate', '--store', ...flags]);
@@ -24,9 +24,9 @@ test('every response matches the model in store simulation seed 1', async () => 
 /** Runs variants of a plan until one uses the given exemption, and asserts that none has a violation. */
 async function assertUsesExemption(exemption: Exemption, overrides: PlanOverrides): Promise<void> {
   for (let variant = 1; variant <= 100; variant++) {
-    const { violation, excused } = await simulatePlan(directedPlan(overrides, variant));
+    const { violation, exempted } = await simulatePlan(directedPlan(overrides, variant));
     assert.equal(violation, null, `variant ${variant}: ${JSON.stringify(violation)}`);
-    if (excused.has(exemption)) return;
+    if (exempted.has(exemption)) return;
   }
   assert.fail(`no variant used the exemption "${exemptions[exemption]}"`);
 }
@@ -100,7 +100,7 @@ integrationTest(
     const { status, stdout, stderr } = await simulate('--seeds', '1..3', '--jobs', '2', '--json');
     const { runs, failures, modes, exemptions: used } = JSON.parse(stdout);
     assert.deepEqual([status, runs, failures], [0, 3, []]);
-    assert.deepEqual(Object.keys(modes), [...allModes, ...Object.keys(modeAliases)]);
+    assert.deepEqual(Object.keys(modes), allModes);
     assert.deepEqual(Object.keys(used), Object.keys(exemptions));
     assert.match(stderr, /^0 of 3 seeds, 0 failed\n/);
   },

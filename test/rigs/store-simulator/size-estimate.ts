@@ -47,7 +47,7 @@ export async function checkSizeEstimate(root: Client, write: Write): Promise<voi
   const estimatedBytes = estimate.bytes + Math.min(estimate.rangeBytes, keyspace.copyBytes);
   const { keysBytes } = keyspace.leases;
   const { counts } = root.connection.process;
-  const { hastyCopies } = counts;
+  const { undeferredCopies } = counts;
   const { isLowOnSpace } = keyspace.deferred;
   const versions = keyspace.versions as EngineVersions;
   const { write: store } = versions;
@@ -62,12 +62,12 @@ export async function checkSizeEstimate(root: Client, write: Write): Promise<voi
   space.holdCollector = holdCollector;
   // Skip the check if another write, such as a lease expiry, was applied meanwhile: its bytes were counted too.
   if (modelHistory.lastIndex === before + 1 && !isCollecting) {
-    world.reach('a write is weighed');
+    world.reach('the size estimate of a write is checked');
     // The space for deleting a leased key was already reserved when the key was put.
     const reservedBytes = estimatedBytes + Math.max(0, keysBytes - keyspace.leases.keysBytes);
-    const hitDeferralLimit = !isLowOnSpace && counts.hastyCopies > hastyCopies;
+    const hitDeferralLimit = !isLowOnSpace && counts.undeferredCopies > undeferredCopies;
     const detail = `${root.name} reserves ${reservedBytes} bytes, but uses ${usedBytes} for ${write.text}`;
-    if (usedBytes > reservedBytes && hitDeferralLimit) world.recordExemption('hastyCopies');
+    if (usedBytes > reservedBytes && hitDeferralLimit) world.recordExemption('undeferredCopies');
     else if (usedBytes > reservedBytes)
       world.fail('a write uses no more space than was reserved', detail);
   }

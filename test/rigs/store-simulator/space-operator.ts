@@ -31,11 +31,11 @@ export function startSpaceOperator(context: RunContext, cluster: Cluster): void 
     if (other !== undefined) await attemptAt(context, other, 'the operator', clearAndPut);
     await world.sleep(operatorDelayMs);
     const stillBehind = behind.filter(({ reportsLowSpace }) => reportsLowSpace);
-    if (stillBehind.length === 0) world.reach('a member stays behind until keys are deleted');
+    if (stillBehind.length === 0) world.reach('a member lags until keys are deleted');
     if (!cluster.isMinority(stillBehind)) return;
     const tableBytes = cluster.leader?.volume.tables.usedBytes ?? 0;
     for (const machine of stillBehind)
-      if (availableBytes(machine) < tableBytes) enlarge(machine, 'staysBehind');
+      if (availableBytes(machine) < tableBytes) enlarge(machine, 'laggingDiskGrows');
   };
   let reporting: readonly Machine[] = [];
   let freeing: Promise<null> | null = null;

@@ -123,7 +123,7 @@ export class SpaceRules {
     const { filledUntilMs, unexpectedEnospcMs } = machine.volume;
     if (filledUntilMs > sinceMs) return true;
     if ((this.#behindMs.get(machine) ?? sinceMs) > sinceMs)
-      return this.#world.recordExemption('lacksTables');
+      return this.#world.recordExemption('noSpaceForTables');
     if (minBytes - 32 * longBoundsBytes(machine) < bytes)
       return this.#world.recordExemption('longKeys');
     return (
@@ -235,7 +235,7 @@ export class SpaceRules {
       Math.max(volume.filledUntilMs, volume.unexpectedEnospcMs) >
       world.clock.now() - maxReportAgeMs
     )
-      world.recordExemption('takenSpace');
+      world.recordExemption('externallyFilled');
     else if (volume.isTiny) world.recordExemption('tinyDiskFull');
     else if (this.#cluster.isMinority(waiting)) world.recordExemption('fullMinority');
     else if (longBoundsBytes(machine) > 0) volume.isTiny = world.recordExemption('longKeys');

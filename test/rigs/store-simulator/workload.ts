@@ -33,9 +33,9 @@ const roleNames = ['root', 'ann', 'bob', 'shared'];
 const backgroundModes: readonly CoveragePoint[] = [
   'tables are purged',
   'a command waits between steps',
-  'a part of the counts is divided',
+  'a key count bucket is split',
   'a deletion is deferred',
-  'a deletion is carried out after its compaction',
+  'a deferred deletion runs after its compaction',
   'a member installs a snapshot',
 ];
 
@@ -86,7 +86,7 @@ export class Workload {
       case 'wipe':
       case 'forgetSize':
         return cluster[kind](rng);
-      case 'lurk':
+      case 'onBackgroundWork':
         return this.#runOnBackgroundWork(number, rng);
     }
     const connection = this.#connect(rng);

@@ -5,60 +5,55 @@ import { VirtualClock } from '../../../src/lab/model/time/virtual-clock.ts';
 import { type Mode, modes } from '../../../src/store/tuning/modes.ts';
 import type { Exemption } from './exemptions.ts';
 
-/** Coverage points that the simulator observes from outside a member. Like `modes`, they must not be reworded. */
+/** Coverage points that the simulator observes from outside a member. */
 const observedModes = [
   'a member installs a snapshot',
-  'a failing disk ends a member',
+  'a member exits after a failed write',
   'a member is added',
   'a member replaces its previous incarnation',
   'a lease expires',
-  'the leader compacts by itself',
-  'a write is refused for the quota',
-  'a request is refused for memory',
-  'a request is refused for its user',
+  'the leader compacts automatically',
+  'a write is rejected for exceeding the quota',
+  'a request is rejected as overload',
+  'a request is rejected by access control',
   'a user logs in',
-  'a lock is handed over',
+  'a lock passes to a waiting client',
   'a leader is observed',
   'a watch ends as compacted',
   'events come in fragments',
-  'a damaged member is found',
-  'a leader is damaged',
-  'a member is damaged while it joins',
-  'a member writes a damaged file again',
-  'a running member heals',
-  'a member heals at its start',
-  'a member with other keys heals',
-  'a crash interrupts a healing',
-  'a member has healed too often',
-  'the files of earlier healings are deleted',
-  'all members have healed',
-  'a damaged majority keeps its files',
-  'a write is refused for a disk',
+  'the hash check finds a diverged member',
+  'a leader is corrupted',
+  'a member is corrupted while it joins',
+  'a member rewrites a corrupt file',
+  'a running member repairs itself',
+  'a member repairs itself at startup',
+  'a diverged member repairs itself',
+  'a crash interrupts a repair',
+  'a member reaches the daily repair limit',
+  'the quarantined files of earlier repairs are deleted',
+  'all members have repaired themselves',
+  'a corrupted majority keeps its files',
+  'a client gets NOSPACE for a full disk',
   'another program fills a disk',
   'a member starts and deletes on a disk without a free byte',
-  'files that were set aside make room',
-  'a member stays behind until keys are deleted',
-  'a write is weighed',
-  'a fault of one member passes',
-  'a fault of all members passes',
+  'quarantined files are deleted to free space',
+  'a member lags until keys are deleted',
+  'the size estimate of a write is checked',
+  'the cluster recovers from a fault of one member',
+  'the cluster recovers from a fault of all members',
   'all members are replaced',
   'a packet is lost',
   'a member catches up in time by entries',
   'a member catches up in time by a snapshot',
   'a member is added, promoted and removed in time',
   'a leader is replaced in time',
-  'five members pass the trial',
-  'members with timer flags pass the trial',
+  'five members pass the liveness test',
+  'members with timer flags pass the liveness test',
 ] as const;
 
 export type CoveragePoint = Mode | (typeof observedModes)[number];
 
 export const allModes: readonly CoveragePoint[] = [...modes, ...observedModes];
-
-/** Further keys under which a release has reported a mode in `--json`. */
-export const modeAliases: { readonly [alias: string]: CoveragePoint } = {
-  'deleted the quarantined files of earlier repairs': 'the files of earlier healings are deleted',
-};
 
 export interface Violation {
   readonly rule: string;
@@ -77,7 +72,7 @@ export class World {
   /** How often each mode (a coverage point for a rare code path) was reached. */
   readonly reached: Map<CoveragePoint, number> = new Map();
   /** How often a check was waived, for each exemption in exemptions.ts. */
-  readonly excused: Map<Exemption, number> = new Map();
+  readonly exempted: Map<Exemption, number> = new Map();
   /** The first rule that was broken. */
   violation: Violation | null = null;
   /** Whether the workload and fault phase has ended. */
@@ -131,7 +126,7 @@ export class World {
 
   /** Records that a check was waived under the given exemption. Returns true, for use in conditions. */
   recordExemption(exemption: Exemption): true {
-    this.excused.set(exemption, (this.excused.get(exemption) ?? 0) + 1);
+    this.exempted.set(exemption, (this.exempted.get(exemption) ?? 0) + 1);
     return true;
   }
 

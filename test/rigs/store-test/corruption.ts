@@ -118,8 +118,7 @@ function trackScrub(endpoint: string, isStarting: boolean): () => Promise<boolea
 /** Describes how a member recovered, as the end of a sentence. */
 function describeRecovery(lines: readonly string[]): string {
   const has = (text: string): boolean => lines.some((line) => line.includes(text));
-  if (has('quarantined its damaged files') || has('has set its damaged files aside'))
-    return 'has quarantined its files and rejoined';
+  if (has('quarantined its damaged files')) return 'has quarantined its files and rejoined';
   if (has('replace its previous')) return 'has rejoined';
   if (lines.some(reportsCorruption)) return 'has rewritten the file';
   return 'has replaced the file, or does not need it';

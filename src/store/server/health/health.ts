@@ -103,7 +103,7 @@ export class Health {
     this.#nextTransferMs = clock.now() + 4 * member.replica.responseTimeoutMs();
     const peer = peers.nameOf(successor);
     log('info', `transferring leadership, because ${reason}`, { peer });
-    if (candidates !== undefined) member.thresholds.onMode?.('a full leader hands over');
+    if (candidates !== undefined) member.thresholds.onMode?.('a full leader transfers leadership');
     void member.replica.transferLeadership(successor);
   }
 }

@@ -93,7 +93,7 @@ export class Admission {
     }
     if (hasPut) quota.alarm = verdict === verdicts.pass ? null : 'raised';
     if (verdict === verdicts.pass) return;
-    member.thresholds.onMode?.('a write finds no space');
+    member.thresholds.onMode?.('a write is rejected for lack of space');
     if (!quota.isFull) {
       this.#options.problems.note('space:write', {
         what: 'a write is too large for the remaining disk space',

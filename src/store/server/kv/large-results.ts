@@ -56,7 +56,7 @@ export async function checkRangesFit(
   reads: ReadScheduler,
   call: UnaryCall,
 ): Promise<void> {
-  member.thresholds.onMode?.('a write tries its ranges first');
+  member.thresholds.onMode?.('a write checks the size of its ranges first');
   return reads.run(call, ranges.length, function* (slot) {
     const state = viewFor(member, call, slot);
     for (const range of ranges) {

@@ -84,7 +84,7 @@ function* sendRange(
   if (parts !== null) return call.reply(header, ...parts, last);
   slot.release();
   const { stepBytes, onMode } = state.thresholds;
-  onMode?.('an answer is read twice');
+  onMode?.('a response is read twice');
   const reply = call.beginReply(bytes + last.length);
   reply.add(header);
   const send = async (kvs: readonly KeyValue[]): Promise<void> => {

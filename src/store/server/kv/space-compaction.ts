@@ -87,7 +87,7 @@ export class SpaceCompaction {
     const newest = member.machine.keys.revision;
     // Do not compact again until the space freed by the previous compaction is known, because that may be enough.
     if (isSizeExact || isDeletionPostponed) {
-      member.thresholds.onMode?.('little space causes a compaction');
+      member.thresholds.onMode?.('low space triggers a compaction');
       this.#steppedAtBytes = databaseBytes;
       const revision = newest - Math.floor((1 - fraction) * this.#historyRevisions);
       if (await compact(revision))

@@ -57,7 +57,7 @@ export class BatchResult {
 
   add(result: Uint8Array): void {
     const isKept = this.#bytes < this.#thresholds.resultBytes;
-    if (!isKept) this.#thresholds.onMode?.('a result is left out');
+    if (!isKept) this.#thresholds.onMode?.('a result is omitted');
     this.#results.push(isKept ? result : omittedResult);
     this.#bytes += result.length;
   }

@@ -228,7 +228,7 @@ export class DiskSpace implements VolumeOwner {
     if (nowMs - this.#snapshotRequest.firstMs < spaceWaitMs) this.#lastFreeingMs = nowMs;
     if (nowMs - this.#snapshotRequest.lastMs < reportIntervalMs) return;
     this.#snapshotRequest.lastMs = nowMs;
-    onMode?.('little space causes a snapshot');
+    onMode?.('low space triggers a snapshot');
     // A new snapshot requires a log entry after the previous snapshot. Append an empty entry only if there is no such
     // entry yet, because the extra write could trigger yet another snapshot.
     if (lastIndex === index && this.intake.shortfall === null) member.renewSnapshot(true);
@@ -240,7 +240,7 @@ export class DiskSpace implements VolumeOwner {
     const { machine, thresholds } = member;
     const compactRevision = garbage.isRunning ? -1 : machine.keys.compactRevision;
     const waitForPoll = (): Promise<void> => wait(clock, thresholds.spaceLookMs);
-    thresholds.onMode?.('tables are thinned');
+    thresholds.onMode?.('tables are rewritten to reclaim space');
     await state.reclaimSpace();
     // Retry after a snapshot has released the replaced SSTables, because there may then be space to rewrite larger
     // ones.
@@ -266,7 +266,7 @@ export class DiskSpace implements VolumeOwner {
     // Report at once that space is being freed, so that puts after a compaction wait instead of failing.
     if (!this.isFreeing) clock.after(0, () => this.#step());
     if (!decide(this.#measure(volumes.data), member.thresholds).actions.holdCollector) return null;
-    member.thresholds.onMode?.('the collector waits for space');
+    member.thresholds.onMode?.('garbage collection waits for space');
     return new Promise((resolve) => {
       this.#releaseCollector = resolve;
     });

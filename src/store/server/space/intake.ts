@@ -122,7 +122,7 @@ export class Intake {
   #admit(kind: Shortfall['kind'], bytes: number): boolean {
     if (this.#fits(kind, bytes)) return true;
     const { thresholds, replica } = this.#options.member;
-    thresholds.onMode?.('a message finds no space');
+    thresholds.onMode?.('a message is dropped for lack of space');
     this.#dropped = { kind, bytes, lastIndex: replica.status().lastIndex };
     return false;
   }

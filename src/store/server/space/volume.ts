@@ -179,7 +179,7 @@ export class Volume implements StateSpace {
     const use = (used: number): void => {
       // Fail the merge if another program has taken the disk space that the merge needs. The storage engine then
       // deletes the partial output, and waits for free space.
-      if (this.availableBytes < 0) this.#fail('a merge loses its space');
+      if (this.availableBytes < 0) this.#fail('a merge is aborted for lack of space');
       release(Math.min(used, remainingBytes));
     };
     return { use, end: () => release(remainingBytes) };

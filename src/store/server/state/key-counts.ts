@@ -62,7 +62,7 @@ export class KeyCounts {
     const [from, count] = this.#add(key, change);
     if (this.#state !== 'complete' || this.#changesDuringScan !== null) return;
     if (count <= 4 * this.#thresholds.countedKeys) return;
-    this.#thresholds.onMode?.('a part of the counts is divided');
+    this.#thresholds.onMode?.('a key count bucket is split');
     void this.#split(from);
   }
 

@@ -59,7 +59,7 @@ export class RetainedHistory {
   viewFrom(revision: number, keyspace: WatchedKeys): KeyspaceView {
     const retained = this.#retained.findLast(({ view }) => view.compactRevision <= revision);
     if (retained === undefined || revision >= keyspace.compactRevision) return keyspace.view();
-    this.#thresholds.onMode?.('history is kept for a watch');
+    this.#thresholds.onMode?.('history is retained for a watch');
     return { ...retained.view, release: retained.uses.add() };
   }
 

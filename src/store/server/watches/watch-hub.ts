@@ -347,7 +347,7 @@ export class WatchHub {
     );
     for (const [first, group] of groups) {
       if (postponed.has(first)) continue;
-      if (group.length > 1) this.#thresholds.onMode?.('watches catch up as one');
+      if (group.length > 1) this.#thresholds.onMode?.('identical watches catch up together');
       const events = eventsByWatch.get(first);
       const bytes = bytesOfEvents(events ?? []);
       for (const watch of group) {

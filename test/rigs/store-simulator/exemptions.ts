@@ -11,6 +11,8 @@ export const exemptions = {
   fullDiskOnPath:
     'a call fails while its member, the leader, or half of the voters are low on disk space',
   unsafeMembership: 'a membership change is rejected while a member has a fault',
+  omittedResult:
+    'the outcome of a write is unknown, because the results of its batch are too large',
   shortDeadline: 'a call with a short timeout is dropped after at least half of that time',
   memoryLimit: 'a request is rejected because a memory pool is exhausted',
   leaseLimit: 'a request is rejected because the leases exceed their memory budget',

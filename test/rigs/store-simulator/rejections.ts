@@ -63,6 +63,7 @@ export class RejectionRules {
     if (connection.process.isFaulty() || this.#disrupts(faulty, connection)) return 'faultOnPath';
     const machine = machines.find(({ name }) => name === connection.process.name) as Machine;
     if (elections.wasLeaderless(machine, startMs)) return 'noLeader';
+    if (this.#world.hasReachedSince('a result is omitted', startMs)) return 'omittedResult';
     if (method.startsWith('Cluster/') && faulty.length > 0) return 'unsafeMembership';
     const short = machines.filter((it) => this.#space.isLowOnSpace(it));
     return this.#disrupts([...faulty, ...short], connection) ? 'fullDiskOnPath' : null;

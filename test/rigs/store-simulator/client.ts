@@ -10,6 +10,7 @@
 import { type ApiErrorName, apiError } from '../../../src/store/api/errors.ts';
 import { codes } from '../../../src/store/rpc/grpc/status.ts';
 import type { CallError, Connection, Credentials } from './connection.ts';
+import type { MemberProcess } from './machine.ts';
 import { type State, sizeOf } from './model.ts';
 import { type HistoryEntry, type ModelHistory, type Outcome, outcomeOf } from './model-history.ts';
 import { responseLimitMs, transferMs } from './network.ts';
@@ -52,7 +53,13 @@ export interface RunContext {
   readonly space: SpaceRules;
   readonly rejections: RejectionRules;
   /** The RPCs that have no response yet. */
-  readonly openCalls: Set<{ readonly text: string }>;
+  readonly openCalls: Set<OpenCall>;
+}
+
+interface OpenCall {
+  readonly text: string;
+  readonly process: MemberProcess;
+  readonly operation: RejectableWrite;
 }
 
 /** The client's timeout, which is longer than a member's request timeout. */
@@ -120,7 +127,11 @@ export class Client {
       this.localHistoryIndex,
       world.clock.now(),
     ];
-    const open = { text: `${this.name}: ${operation.text}` };
+    const open = {
+      text: `${this.name}: ${operation.text}`,
+      process: this.connection.process,
+      operation,
+    };
     const messages: Buffer[] = [];
     const { method, timeoutMs = timeoutOf(this.context.plan) } = operation;
     const call = {
@@ -267,7 +278,7 @@ export class Client {
       call,
     }: Pick<CompletedCall<unknown>, 'reply' | 'local' | 'hasWaited' | 'call'>,
   ): boolean {
-    const { world, plan, space, rejections } = this.context;
+    const { world, plan, rejections } = this.context;
     if (error === undefined) return false;
     if (isNoSpace(error)) return this.#isRejectedForSpace(operation, local, hasWaited);
     // Allow 30 bytes for the simulator's request tag and etcd's overhead, which count towards the size limit.
@@ -276,10 +287,9 @@ export class Client {
     if (error.code === codes.resourceExhausted) {
       const { process, frontend } = this.connection;
       world.reach('a request is rejected as overload');
-      if (process.spaceTimeoutMs === world.clock.now() && needsSpace(operation)) {
-        if (!this.#isOverQuota(operation, local, hasWaited))
-          space.checkLongWait(process.name, operation, local);
-      } else if (
+      if (process.spaceTimeoutMs === world.clock.now() && needsSpace(operation))
+        this.#checkSpaceTimeout(operation, local, hasWaited);
+      else if (
         operation.takesSpace &&
         frontend.machine.leases.bytes > process.thresholds.leasesBytes
       )
@@ -308,6 +318,16 @@ export class Client {
     world.reach('a client gets NOSPACE for a full disk');
     space.checkRejection(this.connection.process.name, write, states);
     return true;
+  }
+
+  #checkSpaceTimeout(write: RejectableWrite, states: readonly State[], hasWaited: boolean): void {
+    if (this.#isOverQuota(write, states, hasWaited)) return;
+    const { space, openCalls } = this.context;
+    const { process } = this.connection;
+    const open = [...openCalls]
+      .filter((call) => call.process === process)
+      .map((it) => it.operation);
+    space.checkLongWait(process.name, write, states, open.filter(needsSpace));
   }
 
   #isOverQuota(write: RejectableWrite, states: readonly State[], hasWaited: boolean): boolean {

@@ -95,7 +95,7 @@ export class ElectionChecker {
  * Whether a member went out of service while it was applying an entry. With a tiny cache and the slow event loop of a
  * busy member, deleting a few hundred keys can take seconds.
  */
-function isSlowToApply({ isBusy, process }: Machine): boolean {
+export function isSlowToApply({ isBusy, process }: Machine): boolean {
   if (!isBusy || process?.member?.outage !== 'stalled') return false;
   const { appliedIndex, commitIndex } = process.member.replica.status();
   return appliedIndex < commitIndex;

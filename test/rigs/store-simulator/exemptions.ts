@@ -10,6 +10,7 @@ export const exemptions = {
   noLeader: 'a call fails because its member does not know the current leader',
   fullDiskOnPath:
     'a call fails while its member, the leader, or half of the voters are low on disk space',
+  slowApply: 'a call fails because a busy member is out of service while it applies a large entry',
   unsafeMembership: 'a membership change is rejected while a member has a fault',
   omittedResult:
     'the outcome of a write is unknown, because the results of its batch are too large',
@@ -54,8 +55,9 @@ export const exemptions = {
   // Exemptions from the disk space checks.
   ignoredMessage:
     'a message is sent again to a member that had no disk space for it, or too many entries left to apply',
+  fullLeaderWait: 'a write times out while the leader frees space or transfers leadership',
   reservedSpace:
-    'a write times out because space is reserved for range deletions that a voter has not applied yet',
+    'a write times out because space is reserved for writes that a voter has not applied yet',
   fullLeader: 'an election is held because the leader is low on disk space',
   undeferredCopies:
     'a write exceeds its size estimate because it hits the limit on deferred deletions, while disk space is plentiful',

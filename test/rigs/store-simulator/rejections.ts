@@ -7,6 +7,7 @@ import { callBytes, type MemoryPool } from '../../../src/store/rpc/memory-shares
 import { requestTimeoutMs } from '../../../src/store/server/member/member.ts';
 import type { Cluster } from './cluster.ts';
 import type { CallError, Connection } from './connection.ts';
+import { isSlowToApply } from './elections.ts';
 import type { Exemption } from './exemptions.ts';
 import type { Machine } from './machine.ts';
 import type { SpaceRules } from './space-rules.ts';
@@ -24,14 +25,14 @@ export interface FailedCall {
 }
 
 /**
- * Whether a memory pool explains a rejection. One connection may use half of a pool, and a member may hold two copies
- * of a request. The memory of a partly built response is already released, so only its pool's flag shows the shortage.
+ * Whether a memory pool explains a rejection. One connection may use half of a pool, and a request may be
+ * charged twice. The memory of a partly built response is already released, so only its pool's flag shows the shortage.
  * The audit checks that the pools do not leak.
  */
 function isShortOfMemory({ connection, requestBytes }: FailedCall): boolean {
   const { calls, requests, answers } = connection.pools;
   const isFull = ({ heldBytes, limitBytes }: MemoryPool): boolean =>
-    2 * (heldBytes + requestBytes) + callBytes > limitBytes;
+    2 * (heldBytes + 2 * (requestBytes + callBytes)) > limitBytes;
   return isFull(calls) || isFull(requests) || answers.wasExhausted;
 }
 
@@ -65,6 +66,8 @@ export class RejectionRules {
     if (elections.wasLeaderless(machine, startMs)) return 'noLeader';
     if (this.#world.hasReachedSince('a result is omitted', startMs)) return 'omittedResult';
     if (method.startsWith('Cluster/') && faulty.length > 0) return 'unsafeMembership';
+    if (this.#disrupts([...faulty, ...machines.filter(isSlowToApply)], connection))
+      return 'slowApply';
     const short = machines.filter((it) => this.#space.isLowOnSpace(it));
     return this.#disrupts([...faulty, ...short], connection) ? 'fullDiskOnPath' : null;
   }

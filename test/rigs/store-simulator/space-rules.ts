@@ -78,6 +78,8 @@ export class SpaceRules {
   readonly #samples = new Map<Machine, { readonly bytes: number; readonly revision: number }[]>();
   /** When each member last dropped messages while the leader's SSTables did not fit on its disk. */
   readonly #behindMs = new Map<Machine, number>();
+  /** When each member was last seen as the leader. */
+  readonly #ledMs = new Map<Machine, number>();
 
   constructor(world: World, cluster: Cluster, { model, entries }: ModelHistory) {
     this.#world = world;
@@ -91,6 +93,8 @@ export class SpaceRules {
   }
 
   #poll(): void {
+    const { leader } = this.#cluster;
+    if (leader !== null) this.#ledMs.set(leader, this.#world.clock.now());
     for (const machine of this.#cluster.machines) {
       const samples = this.#samples.get(machine) ?? [];
       this.#samples.set(machine, samples);
@@ -103,7 +107,7 @@ export class SpaceRules {
       if (needsReserve && !machine.volume.isTiny && longBoundsBytes(machine) > 0)
         machine.volume.isTiny = this.#world.recordExemption('longKeys');
       if (this.#world.clock.now() - machine.lastDropMs > maxReportAgeMs) continue;
-      if (availableBytes(machine) < (this.#cluster.leader?.volume.tables.usedBytes ?? 0))
+      if (availableBytes(machine) < (leader?.volume.tables.usedBytes ?? 0))
         this.#behindMs.set(machine, this.#world.clock.now());
     }
   }
@@ -149,10 +153,23 @@ export class SpaceRules {
     );
   }
 
-  /** Checks that a lack of disk space justified the timeout of a write that waited for space. */
-  checkLongWait(name: string, write: RejectableWrite, states: readonly State[]): void {
-    if (this.#blockMajority(name, this.#shortMembers(write, states, 0))) return;
-    if (this.#blockMajority(name, this.#shortMembers(write, states, this.#reservedBytes())))
+  /**
+   * Checks that a lack of disk space justified the timeout of a write that waited for space.
+   * @param open the other writes that are open at the member
+   */
+  checkLongWait(
+    name: string,
+    write: RejectableWrite,
+    states: readonly State[],
+    open: readonly RejectableWrite[],
+  ): void {
+    const sinceMs = this.#world.clock.now() - maxReportAgeMs;
+    const hasLed = (machine: Machine): boolean => (this.#ledMs.get(machine) ?? sinceMs) > sinceMs;
+    const short = this.#shortMembers(write, states, 0);
+    if (this.#blockMajority(name, short)) return;
+    if (short.some(hasLed)) return void this.#world.recordExemption('fullLeaderWait');
+    const reserved = this.#shortMembers(write, states, this.#reservedBytes(open));
+    if (this.#blockMajority(name, reserved) || reserved.some(hasLed))
       return void this.#world.recordExemption('reservedSpace');
     this.#fail(
       'a write waits for space only when space is short',
@@ -163,15 +180,16 @@ export class SpaceRules {
   }
 
   /**
-   * An upper bound on the space reserved for range deletions that some running voter has not applied. A member assumes
-   * that each voter has admitted as many as it has itself.
+   * An upper bound on the space reserved for open writes, and for range deletions that some running voter has not
+   * applied. A member assumes that each voter has admitted as much as it has itself.
    */
-  #reservedBytes(): number {
+  #reservedBytes(open: readonly RejectableWrite[]): number {
     const voters = this.#cluster.machines.filter(({ isVoter }) => isVoter);
     const appliedRevision = Math.min(
       ...voters.filter(({ process }) => process?.member).map(revisionOf),
     );
     let bytes = 0;
+    for (const write of open) bytes += neededBytes(write, this.#model, this.#model.state.revision);
     for (const [at, { write, state }] of this.#history.entries()) {
       if (state.revision < appliedRevision || !write?.changes) continue;
       if (!operationsIn(write.changes).some((it) => it.requestDeleteRange?.rangeEnd)) continue;

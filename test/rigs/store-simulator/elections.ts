@@ -19,6 +19,8 @@ export class ElectionChecker {
   readonly #world: World;
   readonly #activeFaults: ActiveFaults;
   #formerLeader: Machine | null = null;
+  /** When each member last learned of the leader of a term. */
+  readonly #informedMs = new Map<string, number>();
   /** The members that have heard from the leader of the newest term. */
   readonly #informed = new Set<Machine>();
   /** Until when each follower may time out, because TCP is retransmitting a packet from the leader. */
@@ -42,10 +44,18 @@ export class ElectionChecker {
       this.leader = null;
       this.#informed.clear();
     }
-    if (term === this.term && leader !== null) this.#informed.add(machine);
+    if (term === this.term && leader !== null && !this.#informed.has(machine)) {
+      this.#informed.add(machine);
+      this.#informedMs.set(machine.name, this.#world.clock.now());
+    }
     if (role !== 'leader' || term !== this.term) return;
     this.leader = machine;
     this.electionsWon++;
+  }
+
+  /** Whether a member did not know the leader of the newest term at some time since `sinceMs`. */
+  wasLeaderless(machine: Machine, sinceMs: number): boolean {
+    return !this.#informed.has(machine) || (this.#informedMs.get(machine.name) ?? 0) >= sinceMs;
   }
 
   /** Records a lost packet, if its retransmission may outlast the election timeout of a follower. */
@@ -71,7 +81,7 @@ export class ElectionChecker {
     const isFailover =
       this.#formerLeader !== null && this.#activeFaults.has(this.#formerLeader.name);
     if (isFailover && !this.#informed.has(first))
-      return void this.#world.recordExemption('unheardWinner');
+      return void this.#world.recordExemption('unknownNewLeader');
     const detail = `${first.name} begins term ${term}, although ${leader.name} and a quorum have no fault`;
     this.#world.fail('no unnecessary election is held', detail);
   }
@@ -85,7 +95,7 @@ export class ElectionChecker {
  * Whether a member went out of service while it was applying an entry. With a tiny cache and the slow event loop of a
  * busy member, deleting a few hundred keys can take seconds.
  */
-function isSlowToApply({ isBusy, process }: Machine): boolean {
+export function isSlowToApply({ isBusy, process }: Machine): boolean {
   if (!isBusy || process?.member?.outage !== 'stalled') return false;
   const { appliedIndex, commitIndex } = process.member.replica.status();
   return appliedIndex < commitIndex;

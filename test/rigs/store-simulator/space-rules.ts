@@ -6,6 +6,7 @@ import type { Pair } from '../store-test/checker/timeline.ts';
 import type { Cluster } from './cluster.ts';
 import type { Machine } from './machine.ts';
 import { type Model, operationsIn, type State } from './model.ts';
+import type { HistoryEntry, ModelHistory } from './model-history.ts';
 import type { Write } from './operations.ts';
 import type { World } from './world.ts';
 
@@ -72,24 +73,28 @@ export class SpaceRules {
   readonly #world: World;
   readonly #cluster: Cluster;
   readonly #model: Model;
+  readonly #history: readonly HistoryEntry[];
   /** Recent samples of each member's available disk space (`availableBytes`), and of its revision. */
   readonly #samples = new Map<Machine, { readonly bytes: number; readonly revision: number }[]>();
   /** When each member last dropped messages while the leader's SSTables did not fit on its disk. */
   readonly #behindMs = new Map<Machine, number>();
+  /** When each member was last seen as the leader. */
+  readonly #ledMs = new Map<Machine, number>();
 
-  constructor(world: World, cluster: Cluster, model: Model) {
+  constructor(world: World, cluster: Cluster, { model, entries }: ModelHistory) {
     this.#world = world;
     this.#cluster = cluster;
     this.#model = model;
+    this.#history = entries;
     for (const machine of [...cluster.machines, cluster.spare])
       machine.onNoSpace = () => this.#checkWait(machine);
-    const put = { request: new Uint8Array(0), takesSpace: true };
-    cluster.elections.isFull = (leader) =>
-      this.#lacksSpace(leader, neededBytes(put, model, model.state.revision));
+    cluster.elections.isFull = (leader) => this.isLowOnSpace(leader);
     world.clock.every(pollIntervalMs, () => this.#poll());
   }
 
   #poll(): void {
+    const { leader } = this.#cluster;
+    if (leader !== null) this.#ledMs.set(leader, this.#world.clock.now());
     for (const machine of this.#cluster.machines) {
       const samples = this.#samples.get(machine) ?? [];
       this.#samples.set(machine, samples);
@@ -102,9 +107,15 @@ export class SpaceRules {
       if (needsReserve && !machine.volume.isTiny && longBoundsBytes(machine) > 0)
         machine.volume.isTiny = this.#world.recordExemption('longKeys');
       if (this.#world.clock.now() - machine.lastDropMs > maxReportAgeMs) continue;
-      if (availableBytes(machine) < (this.#cluster.leader?.volume.tables.usedBytes ?? 0))
+      if (availableBytes(machine) < (leader?.volume.tables.usedBytes ?? 0))
         this.#behindMs.set(machine, this.#world.clock.now());
     }
+  }
+
+  /** Whether a member has recently lacked the space for the smallest put. */
+  isLowOnSpace(machine: Machine): boolean {
+    const put = { request: new Uint8Array(0), takesSpace: true };
+    return this.#lacksSpace(machine, neededBytes(put, this.#model, this.#model.state.revision));
   }
 
   /** Whether a member has recently had fewer than `bytes` available. */
@@ -116,7 +127,7 @@ export class SpaceRules {
     const { filledUntilMs, unexpectedEnospcMs } = machine.volume;
     if (filledUntilMs > sinceMs) return true;
     if ((this.#behindMs.get(machine) ?? sinceMs) > sinceMs)
-      return this.#world.recordExemption('lacksTables');
+      return this.#world.recordExemption('noSpaceForTables');
     if (minBytes - 32 * longBoundsBytes(machine) < bytes)
       return this.#world.recordExemption('longKeys');
     return (
@@ -130,36 +141,104 @@ export class SpaceRules {
    * @param states the states that the member may have had
    */
   checkRejection(name: string, write: RejectableWrite, states: readonly State[]): void {
-    const { machines, activeFaults } = this.#cluster;
-    const bytesAt = (revision: number): number => neededBytes(write, this.#model, revision);
-    const bytes = Math.max(...states.map(({ revision }) => bytesAt(revision)));
-    const short = machines.filter((machine) => {
-      // A member that lags, or whose last report does, still reserves space for leased keys that are already deleted.
-      const revisions = new Set(this.#samples.get(machine)?.map(({ revision }) => revision));
-      revisions.add(revisionOf(machine));
-      return this.#lacksSpace(machine, Math.max(bytes, ...Array.from(revisions, bytesAt)));
-    });
-    const unreachable = machines.filter(
-      (machine) => activeFaults.has(machine.name) || activeFaults.has(name),
-    );
-    if (
-      short.some(({ isVoter }) => isVoter) &&
-      !this.#cluster.isMinority([...short, ...unreachable])
-    )
-      return;
-    const available = machines.map((each) => `${each.name} ${Math.round(availableBytes(each))}`);
-    this.#world.fail(
+    const short = this.#shortMembers(write, states, 0);
+    if (this.#blockMajority(name, short)) return;
+    this.#fail(
       short.length > 0
         ? 'a faulty minority never blocks the majority'
         : 'NOSPACE is returned only when space is short',
-      `${name} refuses a write that needs at most ${bytes} bytes. Available: ${available.join(', ')}`,
+      `${name} refuses a write`,
+      write,
+      states,
     );
   }
 
-  /** Checks that a write timed out waiting for disk space only if space was really short, or a fault was active. */
-  checkLongWait(name: string, write: RejectableWrite, states: readonly State[]): void {
+  /**
+   * Checks that a lack of disk space justified the timeout of a write that waited for space.
+   * @param open the other writes that are open at the member
+   */
+  checkLongWait(
+    name: string,
+    write: RejectableWrite,
+    states: readonly State[],
+    open: readonly RejectableWrite[],
+  ): void {
+    const sinceMs = this.#world.clock.now() - maxReportAgeMs;
+    const hasLed = (machine: Machine): boolean => (this.#ledMs.get(machine) ?? sinceMs) > sinceMs;
+    const short = this.#shortMembers(write, states, 0);
+    if (this.#blockMajority(name, short)) return;
+    if (short.some(hasLed)) return void this.#world.recordExemption('fullLeaderWait');
+    const reserved = this.#shortMembers(write, states, this.#reservedBytes(open));
+    if (this.#blockMajority(name, reserved) || reserved.some(hasLed))
+      return void this.#world.recordExemption('reservedSpace');
+    this.#fail(
+      'a write waits for space only when space is short',
+      `${name} times out a write`,
+      write,
+      states,
+    );
+  }
+
+  /**
+   * An upper bound on the space reserved for open writes, and for range deletions that some running voter has not
+   * applied. A member assumes that each voter has admitted as much as it has itself.
+   */
+  #reservedBytes(open: readonly RejectableWrite[]): number {
+    const voters = this.#cluster.machines.filter(({ isVoter }) => isVoter);
+    const appliedRevision = Math.min(
+      ...voters.filter(({ process }) => process?.member).map(revisionOf),
+    );
+    let bytes = 0;
+    for (const write of open) bytes += neededBytes(write, this.#model, this.#model.state.revision);
+    for (const [at, { write, state }] of this.#history.entries()) {
+      if (state.revision < appliedRevision || !write?.changes) continue;
+      if (!operationsIn(write.changes).some((it) => it.requestDeleteRange?.rangeEnd)) continue;
+      bytes += neededBytes(write, this.#model, this.#history[at - 1]?.state.revision ?? 1);
+    }
+    return voters.length * bytes;
+  }
+
+  #maxNeededBytes(write: RejectableWrite, revisions: Iterable<number>): number {
+    return Math.max(...Array.from(new Set(revisions), (it) => neededBytes(write, this.#model, it)));
+  }
+
+  /** The members that have recently lacked the space for a write and `extraBytes`. */
+  #shortMembers(write: RejectableWrite, states: readonly State[], extraBytes: number): Machine[] {
+    const bytes = this.#maxNeededBytes(
+      write,
+      states.map(({ revision }) => revision),
+    );
+    return this.#cluster.machines.filter((machine) => {
+      // A member that lags, or whose last report does, still reserves space for leased keys that are already deleted.
+      const sampled = this.#samples.get(machine)?.map(({ revision }) => revision) ?? [];
+      const ownBytes = this.#maxNeededBytes(write, [...sampled, revisionOf(machine)]);
+      return this.#lacksSpace(machine, Math.max(bytes, ownBytes) + extraBytes);
+    });
+  }
+
+  /** Whether the member `name` reaches no quorum without the members that are short of space. */
+  #blockMajority(name: string, short: readonly Machine[]): boolean {
     const { machines, activeFaults } = this.#cluster;
-    if (!machines.some((it) => activeFaults.has(it.name))) this.checkRejection(name, write, states);
+    const unreachable = machines.filter(
+      (machine) => activeFaults.has(machine.name) || activeFaults.has(name),
+    );
+    return (
+      short.some(({ isVoter }) => isVoter) && !this.#cluster.isMinority([...short, ...unreachable])
+    );
+  }
+
+  #fail(rule: string, what: string, write: RejectableWrite, states: readonly State[]): void {
+    const bytes = this.#maxNeededBytes(
+      write,
+      states.map(({ revision }) => revision),
+    );
+    const available = this.#cluster.machines.map(
+      (it) => `${it.name} ${Math.round(availableBytes(it))}`,
+    );
+    this.#world.fail(
+      rule,
+      `${what} that needs at most ${bytes} bytes. Available: ${available.join(', ')}`,
+    );
   }
 
   /**
@@ -174,7 +253,7 @@ export class SpaceRules {
       Math.max(volume.filledUntilMs, volume.unexpectedEnospcMs) >
       world.clock.now() - maxReportAgeMs
     )
-      world.recordExemption('takenSpace');
+      world.recordExemption('externallyFilled');
     else if (volume.isTiny) world.recordExemption('tinyDiskFull');
     else if (this.#cluster.isMinority(waiting)) world.recordExemption('fullMinority');
     else if (longBoundsBytes(machine) > 0) volume.isTiny = world.recordExemption('longKeys');

@@ -43,7 +43,7 @@ function assertConsistent(log: readonly Logged[]): void {
 const describe = (event: TraceEvent): string => JSON.stringify(event);
 
 test("ShiViz export: a receiver's vector clock includes the sender's", async () => {
-  const { lines } = await simulatedTrace(5);
+  const { lines } = await simulatedTrace(17);
   const { events } = readTrace(fileOf(lines));
   const log = parse([...shivizLines(events, { hasNetwork: true, describe })]);
   assertConsistent(log);

@@ -184,7 +184,7 @@ test('readHistory rejects malformed input, and reports the line', () => {
     [/type is "start", not one of/, 1, ['{"process":0,"type":"start","f":"read","key":1}']],
     [/missing f/, 2, [invoke, '{"process":0,"type":"ok"}']],
     [/f is "append", not one of/, 1, ['{"process":0,"type":"invoke","f":"append","key":1}']],
-    [/missing key/, 1, ['{"process":0,"type":"invoke","f":"read"}']],
+    [/missing key/, 2, [invoke, '{"process":1,"type":"invoke","f":"read"}']],
     [/write has no value/, 1, ['{"process":0,"type":"invoke","f":"write","key":1}']],
     [/cas has no value/, 1, ['{"process":0,"type":"invoke","f":"cas","key":1}']],
     [/must be a pair/, 1, ['{"process":0,"type":"invoke","f":"cas","key":1,"value":[1]}']],

@@ -12,7 +12,7 @@ test("an acknowledged lease is not ended by the expiry of its ID's previous leas
     cluster.begin(leader, 'Lease/LeaseGrant', leaseGrantRequest.encode({ ID, TTL }));
   const outcomes = new Set<string>();
   // Try every moment around the expiry, in steps of less than a round trip.
-  for (let delayMs = 1600; delayMs <= 3000; delayMs += 200) {
+  for (let delayMs = 1600; delayMs <= 3000; delayMs += 100) {
     const ID = BigInt(delayMs);
     await cluster.within(7000, grant(ID, 2));
     await cluster.advance(delayMs);

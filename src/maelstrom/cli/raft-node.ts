@@ -40,6 +40,7 @@ async function serve(flags: NodeFlags): Promise<void> {
     snapshotEntries,
     observer,
   });
+  // In a test, clients start after `init_ok`, so that reply waits for the first election.
   holdInitReply(node, raft, run.launcher);
 
   // Translates each request, such as read, write or cas, to an operation of that machine.

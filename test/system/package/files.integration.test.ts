@@ -141,10 +141,10 @@ test('the package contains only files from the allowed paths', () => {
     );
 });
 
-test('without the API reference, the package has less than 1,020 files and 8.5 MB', () => {
+test('without the API reference, the package has less than 900 files and 7.8 MB', () => {
   const files = tarball.files.filter(({ path }) => !path.startsWith('docs/api/'));
-  assert.ok(files.length < 1020, `${files.length} files`);
+  assert.ok(files.length < 900, `${files.length} files`);
   const bytes = files.reduce((sum, { size }) => sum + size, 0);
-  assert.ok(bytes < 8.5e6, `${bytes} bytes`);
-  assert.ok(tarball.size < 2.6e6, `the tarball has ${tarball.size} bytes`);
+  assert.ok(bytes < 7.8e6, `${bytes} bytes`);
+  assert.ok(tarball.size < 2.3e6, `the tarball has ${tarball.size} bytes`);
 });

@@ -49,10 +49,11 @@ const maxOutlinedString = 4096;
 const maxOutlineLength = 64 * 1024;
 
 /**
- * Shortens a text to its outer `levels` of arrays and objects. Deeper ones, and long strings, become `null`. Returns
+ * Shortens a long text to its outer `levels` of arrays and objects. Deeper ones, and long strings, become `null`. Returns
  * null if the result is still long.
  */
 export function outlineOf(text: string, levels: number): string | null {
+  if (text.length <= maxOutlineLength) return text;
   let outline = '';
   let depth = 0;
   for (let at = 0; at < text.length && outline.length <= maxOutlineLength; at++) {

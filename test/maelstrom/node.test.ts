@@ -166,7 +166,6 @@ test('a malformed line is counted, logged once, and gets error 12 if its sender 
     '{"src":"c1","dest":"n1","body":{"msg_id":9}}',
     '{"src":"c1","dest":"n1","body":{"type":7,"msg_id":9}}',
     '{"src":"c1","dest":"n1","body":{"type":"","msg_id":9}}',
-    '{"src":"c1","dest":"n1","body":{"type":"echo","msg_id":9,"echo":{12345678901234567890:1}}}',
   ];
   const unanswered = [
     '{"src":"c1","dest":"n1","body":{"type":"echo","msg_id":9,"in_reply_to":"x"}}',
@@ -174,6 +173,7 @@ test('a malformed line is counted, logged once, and gets error 12 if its sender 
     '',
     '   ',
     '{"src":"c1","dest":"n1","body":{"type":"echo","msg_id":9',
+    '{"src":"c1","dest":"n1","body":{"type":"echo","msg_id":9,"echo":{12345678901234567890:1}}}',
     '[]',
     '7',
     'null',

@@ -76,9 +76,9 @@ test('trace check detects a modified trace, and reports the line', () => {
 });
 
 test('trace explain prints what a node is waiting for at a given time', () => {
-  const { status, out } = run('trace', 'explain', simulated, '--node', 'n1', '--at', '400');
+  const { status, out } = run('trace', 'explain', simulated, '--node', 'n1', '--at', '300');
   assert.equal(status, 0, out);
-  assert.match(out, /^n1 at 400\.000 ms, its last event .*:\d+ at \d+\.\d+ ms:\nn1 is \w+ in term/);
+  assert.match(out, /^n1 at 300\.000 ms, its last event .*:\d+ at \d+\.\d+ ms:\nn1 is \w+ in term/);
   const index = run('trace', 'explain', simulated, '--node', 'n1', '--index', '9000');
   assert.match(index.out, /index 9000 is not in the log/);
   const before = run('trace', 'explain', simulated, '--node', 'n1', '--at=-1');

@@ -107,7 +107,14 @@ test('a member that cannot save peer addresses keeps running, and saves them lat
   const [port] = members.ports;
   while (!members.hasPublished(0)) await setTimeout(20);
   const file = join(members.dataOf(0), 'members.json');
-  mkdirSync(`${file}.tmp`);
+  // The name is taken while the member is writing the file.
+  while (
+    !(await mkdir(`${file}.tmp`).then(
+      () => true,
+      () => false,
+    ))
+  )
+    await setTimeout(20);
   const [url = ''] = (await freePorts(1)).map((free) => `127.0.0.1:${free}`);
   await post(port, 'cluster/member/add', { peerURLs: [`http://${url}`], isLearner: true });
   await members.untilLogged(0, /cannot save the member addresses/);

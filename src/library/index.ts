@@ -46,7 +46,7 @@ export type { Json } from '../machine/json.ts';
 export { bytesFormat, jsonFormat } from '../machine/json-format.ts';
 export { linesFormat } from '../machine/lines-format.ts';
 export type { Assembler, StateMachine } from '../machine/machine.ts';
-export type { Cancel, Clock } from '../replica/clock.ts';
+export { type Cancel, type Clock, realClock } from '../replica/clock.ts';
 export type { Operation, Outcome, RefusedReason, UnknownReason } from '../replica/operation.ts';
 export type { LinkMeasures } from '../replica/transport.ts';
 export type { Divergence } from './divergence/divergence.ts';

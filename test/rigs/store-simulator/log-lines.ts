@@ -28,6 +28,7 @@ const expectedKinds: ReadonlySet<string> = new Set([
   'disk',
   'elections',
   'join',
+  'joining',
   'large-revision',
   'leader',
   'leases',

@@ -117,11 +117,12 @@ export class MutantBuilder {
     // Not bundled, so that a changed file takes effect.
     mkdirSync(join(directory, 'dist/programs'));
     for (const [program, file] of [
-      ['raftwright', 'main'],
-      ['raft-node', 'maelstrom/cli/raft-node'],
+      ['raftwright.js', 'main'],
+      ['raft-node.js', 'maelstrom/cli/raft-node'],
+      ['member-thread.mjs', 'store/thread/main'],
     ]) {
       const text = `export * from '../src/${file}.js';\n`;
-      writeFileSync(join(directory, `dist/programs/${program}.js`), text);
+      writeFileSync(join(directory, `dist/programs/${program}`), text);
     }
     for (const name of ['src', 'test', 'docs', 'course']) {
       symlinkSync(repositoryFile(name), join(directory, name));

@@ -1,6 +1,6 @@
 /**
- * Builds etcd and test/benchmarks/load with optimizations, from the Go modules of test/support/etcd. The first build
- * takes minutes.
+ * Builds etcd and the Go programs in test/benchmarks with optimizations, from the Go modules of test/support/etcd. The
+ * first build of etcd takes minutes.
  */
 
 import { execFileSync } from 'node:child_process';
@@ -24,10 +24,22 @@ function build(name: string, sources: readonly string[]): string {
   return file;
 }
 
-export function buildLoad(): string {
-  const folder = repositoryFile('test/benchmarks/load');
-  const sources = readdirSync(folder).map((name) => join(folder, name));
-  return build('load', sources);
+function buildFolder(name: string): string {
+  const folder = repositoryFile(`test/benchmarks/${name}`);
+  const sources = readdirSync(folder).map((file) => join(folder, file));
+  return build(name, sources);
+}
+
+export const buildLoad = (): string => buildFolder('load');
+
+/** Builds the lin-kv node on etcd-io/raft, and returns its path with the versions of the library and of Go. */
+export function buildEtcdRaftNode(): { bin: string; raftVersion: string; goVersion: string } {
+  const bin = buildFolder('etcd-raft-node');
+  const buildInfo = `${execFileSync('go', ['version', '-m', bin])}`;
+  const [, goVersion, raftVersion] =
+    /: go(\S+).*go\.etcd\.io\/raft\/v3\sv(\S+)/s.exec(buildInfo) ?? [];
+  if (goVersion !== undefined && raftVersion !== undefined) return { bin, raftVersion, goVersion };
+  throw new Error(`cannot find the versions of Go and etcd-io/raft in: ${buildInfo}`);
 }
 
 export interface Program {

@@ -7,7 +7,7 @@ import { type FaultKind, faultKinds } from '../../src/lab/model/faults/nemesis.t
 import type { Latency } from '../../src/lab/model/network/latency.ts';
 import type { HarnessResult } from '../../src/lab/run/harness/harness-options.ts';
 import { repositoryFile } from '../support/process.ts';
-import { type Benchmark, formatNumber, summaryTable } from './benchmark.ts';
+import { type Benchmark, formatNumber, table } from './benchmark.ts';
 import { runOnce } from './harness-run.ts';
 
 interface Preset {
@@ -50,15 +50,6 @@ function preset(
   return { name, nodeCount, faults, intervalSeconds, rate: 100, latency: noLatency, seeds: [18] };
 }
 
-/** The columns of the summary table. The others appear only in the progress output. */
-const summaryColumns = [
-  'nodes',
-  'faults',
-  'answerable requests',
-  'share answered',
-  'longest outage',
-];
-
 export const availability: Benchmark = {
   name: 'availability',
   title: 'Availability under faults',
@@ -91,7 +82,7 @@ operations per second, and an exponential latency of 20 ms. The benchmark fails 
 A request is [answerable if an ideal protocol could serve it](testing/harness.md#servable-requests). That allows no
 time for elections, so the share depends on the random fault schedule.
 
-${summaryTable([head, ...rows], summaryColumns, print)}`;
+${table([head, ...rows])}`;
   },
 };
 

@@ -8,7 +8,7 @@ import type { ChildProcess } from 'node:child_process';
 export interface Benchmark {
   /** The benchmark's name on the command line. */
   readonly name: string;
-  /** The heading of its section in docs/benchmarks.md. */
+  /** The heading of its results, and of its section in docs/benchmarks.md if it has one. */
   readonly title: string;
   /** Describes a required program that is not installed, or returns null. A full run skips such a benchmark. */
   missingDependency?(): string | null;
@@ -16,7 +16,15 @@ export interface Benchmark {
    * Runs the benchmark together with its bound, baseline or peer, and returns the section's text. Progress and details
    * go to `print`.
    */
-  measure(print: (line: string) => void): Promise<string>;
+  measure(print: (line: string) => void): Promise<string | Report>;
+}
+
+/** The result of a benchmark that also has a table in README.md. */
+export interface Report {
+  /** The text of its section in docs/benchmarks.md. */
+  readonly text: string;
+  /** The text between its markers in README.md. */
+  readonly readme: string;
 }
 
 /**
@@ -30,6 +38,13 @@ export function firstMessageOf<Message>(child: ChildProcess, what: string): Prom
     child.on('error', reject);
     child.on('close', (status) => reject(new Error(`${what} exited with status ${status}`)));
   });
+}
+
+/** @throws Error if the environment variable is not a positive number */
+export function setting(name: string, defaultValue: number): number {
+  const value = Number(process.env[name] || defaultValue);
+  if (value > 0 && Number.isFinite(value)) return value;
+  throw new Error(`${name} must be a positive number, not ${process.env[name]}`);
 }
 
 /** @throws Error if `values` is empty */

@@ -104,6 +104,13 @@ export const engine: Benchmark = {
       const bare = await bareFile(join(directory, 'bare'));
       const cachedGrowth = ratio(raftwright.cachedReadMicros, small.cachedReadMicros);
       const coldGrowth = ratio(raftwright.coldReadCpuMicros, small.coldReadCpuMicros);
+      print(`a new process opens the engine and reads a key in ${formatNumber(readyMs)} ms`);
+      print(
+        `with ten times the keys, a read takes ${cachedGrowth} times the CPU time from the cache, and ${coldGrowth} times from a file`,
+      );
+      print(
+        `a bare file: ${formatNumber(bare.writesPerSecond)} sequential entries per second, ${formatNumber(bare.readMicros)} µs per random read through the thread pool`,
+      );
       return `${formatNumber(keys)} keys of 16 bytes with values of 84 bytes are written in random order, 100 at a time. Both engines have a
 cache of 64 MiB and memtables of 16 MiB, and do not compress. LevelDB (\`classic-level\`) also writes a log, without
 sync; this engine relies on Raft's. Most reads from a file hit the page cache.
@@ -111,11 +118,7 @@ sync; this engine relies on Raft's. Most reads from a file hit the page cache.
 ${comparison(raftwright, native)}
 
 For each byte of data, the engine writes ${formatNumber(raftwright.writeAmplification, 1)} bytes to the disk, and keeps ${formatNumber(raftwright.spaceAmplification, 2)}. It blocks the event loop for at
-most ${formatNumber(raftwright.pauseMs, 1)} ms of CPU time. A new process opens it and reads a key in ${formatNumber(readyMs)} ms. Compared with a tenth of the keys
-and of the cache, a read from the cache takes ${cachedGrowth} times the CPU time, and a read from a file ${coldGrowth} times.
-
-The baseline is a bare file, written in order at ${formatNumber(bare.writesPerSecond)} such entries per second. A random read of it through the
-thread pool of Node.js takes ${formatNumber(bare.readMicros)} µs. The engine can be faster, because it does quick reads in the calling thread.`;
+most ${formatNumber(raftwright.pauseMs, 1)} ms of CPU time.`;
     } finally {
       rmSync(directory, { recursive: true, force: true });
     }

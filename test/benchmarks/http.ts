@@ -3,7 +3,7 @@
 import { fork } from 'node:child_process';
 import { fileURLToPath } from 'node:url';
 import { type Answer, LiveCluster } from '../maelstrom/live-cluster.ts';
-import { type Benchmark, firstMessageOf, formatNumber, median, summaryTable } from './benchmark.ts';
+import { type Benchmark, firstMessageOf, formatNumber, median, table } from './benchmark.ts';
 import { cpuMsOf } from './cpu-time.ts';
 import { type Abuse, abuses } from './http-abuse.ts';
 
@@ -148,9 +148,6 @@ function scrape(ports: readonly number[], measured: Measurement): () => Promise<
   };
 }
 
-/** The columns of the summary table. The others appear only in the progress output. */
-const summaryColumns = ['abuse', 'ok', 'ratio of median', 'ratio of p99', 'scrapes answered'];
-
 /**
  * Ratios are medians over adjacent phases. The ratio to quiet phases includes the CPU time of the abusive client; the
  * ratio to "elsewhere" phases isolates the cost to the nodes. "CPU" is each node's additional utilization of one core.
@@ -206,7 +203,7 @@ their metrics ports. The ratios compare the clients' latency with a control run,
 the machine gets the same traffic. They are medians of ${rounds} rounds of ${phaseSeconds} s. A scraper asks each node twice a second, and waits 1 s at most.
 Elections during the benchmark: ${elections}.
 
-${summaryTable([head, ...rows], summaryColumns, print)}`;
+${table([head, ...rows])}`;
 }
 
 function percent(here: Measurement, elsewhere: Measurement): string {

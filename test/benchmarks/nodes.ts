@@ -3,7 +3,7 @@
 import { availableParallelism } from 'node:os';
 import { fileURLToPath } from 'node:url';
 import { repositoryFile } from '../support/process.ts';
-import { type Benchmark, formatNumber, median, summaryTable } from './benchmark.ts';
+import { type Benchmark, formatNumber, median, table } from './benchmark.ts';
 import { DrivenCluster, type LoadResults, type Mix } from './driven-cluster.ts';
 
 const mixes: readonly Mix[] = ['mixed', 'writes'];
@@ -62,7 +62,7 @@ async function measure(print: (line: string) => void): Promise<string> {
       print([...saturationRow(measured), ...latencyRow(measured)].join('  '));
     }
   }
-  return text(results, print);
+  return text(results);
 }
 
 const saturationHead = [
@@ -77,16 +77,6 @@ const saturationHead = [
   'messages/op',
   'harness alone, op/s',
   'harness alone : with nodes',
-];
-
-/** The columns of the summary table. The others appear only in the progress output. */
-const saturationColumns = [
-  'nodes',
-  'operations',
-  'op/s',
-  'harness alone, op/s',
-  'leader µs/op',
-  'follower µs/op',
 ];
 
 /**
@@ -125,15 +115,6 @@ const latencyHead = [
   'unanswered',
 ];
 
-const latencyColumns = [
-  'nodes',
-  'operations',
-  'saturated: median',
-  'saturated: p99',
-  '50 % load: median',
-  '50 % load: p99',
-];
-
 /**
  * At saturation, the latency is the number of clients divided by the rate. Below it, no operation
  * starts while all clients wait, so the reached rate can be lower than the intended one.
@@ -157,16 +138,16 @@ function quantile({ latenciesMs }: LoadResults, fraction: number): number {
   return latenciesMs[Math.floor(fraction * latenciesMs.length)] ?? Number.NaN;
 }
 
-function text(results: readonly Measurement[], print: (line: string) => void): string {
+function text(results: readonly Measurement[]): string {
   return `Processes of \`bin/lin-kv\`, with their logs in memory, share ${availableParallelism()} CPUs with the test harness. Each node has ${clientsPerNode} clients,
 which send a request as soon as they have an answer. *Mixed* is the lin-kv workload, half of it reads. The
 baseline, *harness alone*, has nodes that answer at once. CPU time includes the kernel.
 
-${summaryTable([saturationHead, ...results.map(saturationRow)], saturationColumns, print)}
+${table([saturationHead, ...results.map(saturationRow)])}
 
 Latency in milliseconds at the clients, at that rate and with random arrivals at half of it:
 
-${summaryTable([latencyHead, ...results.map(latencyRow)], latencyColumns, print)}`;
+${table([latencyHead, ...results.map(latencyRow)])}`;
 }
 
 export const nodes: Benchmark = {

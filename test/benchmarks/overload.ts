@@ -106,22 +106,15 @@ async function measure(
   }
 }
 
-const columns: readonly (readonly [title: string, field: keyof Result])[] = [
-  ['offered per second', 'offered'],
-  ['goodput per second', 'goodput'],
-  ['rejected, %', 'rejectedPercent'],
-  ['timed out, %', 'timedOutPercent'],
-  ['recovery, ms', 'recoveryMs'],
-  ['elections', 'elections'],
-  ['lost leases', 'lostLeases'],
-];
-
 export const overload: Benchmark = {
   name: 'overload',
   title: 'The store under overload',
   async measure(print) {
     const etcd = findEtcd();
-    const rows = [['workload', 'load', ...columns.map(([title]) => title)]];
+    const rows = [
+      ['one operation', 'timeout, s', ...factors.map((factor) => `goodput at ${factor} ×`)],
+    ];
+    const all: [Result[], Result[]] = [[], []];
     for (const workload of workloads) {
       const raftwright = await measure(
         { name: 'raftwright', command: raftwrightCommand },
@@ -129,29 +122,20 @@ export const overload: Benchmark = {
         print,
       );
       const peer = await measure(etcd, workload, print);
-      for (const [at, factor] of factors.entries()) {
-        const pair = [raftwright[at], peer[at]] as Result[];
-        const cells = columns.map(([, field]) =>
-          pair.map((it) => formatNumber(it[field])).join(' / '),
-        );
-        rows.push([workload.name, `${factor} ×`, ...cells]);
-      }
+      const cells = factors.map((_, at) =>
+        [raftwright, peer].map((results) => formatNumber(results[at]?.goodput ?? 0)).join(' / '),
+      );
+      rows.push([workload.operation, `${workload.timeoutMs / 1000}`, ...cells]);
+      all[0].push(...raftwright);
+      all[1].push(...peer);
     }
-    const described = workloads.map((it) => [
-      it.name,
-      it.operation,
-      it.timeoutMs / 1000,
-      it.clients,
-    ]);
-    return `Each store has three members, which share the CPUs with etcd's Go client. Its capacity is the throughput of a fixed
-number of clients. It is then offered multiples of its own capacity, for ${roundMs / 1000} s each, without retries.
+    const total = (field: 'elections' | 'lostLeases'): string =>
+      all.map((results) => results.reduce((sum, result) => sum + result[field], 0)).join(' / ');
+    return `Three members are offered multiples of their own closed-loop throughput, for ${roundMs / 1000} s each, without retries. Goodput is the
+operations per second that succeed within their timeout; for watches, late events count too. Each pair of values is raftwright / ${etcd.name}.
 
-${table([['workload', 'one operation', 'timeout, s', 'clients for the capacity'], ...described])}
+${table(rows)}
 
-Goodput counts the operations that succeed within their timeout; for *watches*, all events that arrive during the round.
-Recovery lasts from the end of the load until one operation has succeeded at each member in turn. Three other clients
-keep leases of 3 s alive. Each pair of values is raftwright / ${etcd.name}.
-
-${table(rows)}`;
+Three other clients keep leases of 3 s alive. Lost leases: ${total('lostLeases')}. Elections: ${total('elections')}.`;
   },
 };

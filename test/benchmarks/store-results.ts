@@ -65,13 +65,8 @@ function summarize(rounds: readonly MeasuredRound[]): Summary {
 
 type Column = readonly [title: string, show: (results: Summary) => string];
 
-/** The columns of a short table. */
-export const rateColumns: readonly Column[] = [
+const columns: readonly Column[] = [
   ['operations per second', ({ perSecond }) => formatNumber(perSecond)],
-];
-
-const allColumns: readonly Column[] = [
-  ...rateColumns,
   ['CPU time, µs', ({ cpuMicros }) => formatNumber(cpuMicros)],
   ['median, ms', ({ medianMs }) => formatNumber(medianMs, 1)],
   ['99th percentile, ms', ({ p99Ms }) => formatNumber(p99Ms)],
@@ -102,10 +97,7 @@ function ratioCells(results: readonly Result[], ratio: Ratio): readonly string[]
 }
 
 /** Formats the table of all workloads, followed by a line for each workload with failed operations. */
-export function resultTable(
-  results: readonly Result[],
-  columns: readonly Column[] = allColumns,
-): string {
+export function resultTable(results: readonly Result[]): string {
   const pair = ({ own, peer }: Result, show: (results: Summary) => string): string =>
     `${show(summarize(own))} / ${show(summarize(peer))}`;
   const names = ['workload', ...results.map(({ name }) => name), '**geometric mean**'];

@@ -3,18 +3,12 @@
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { type Benchmark, formatNumber, formatRange, median, table } from './benchmark.ts';
+import { type Benchmark, formatNumber, formatRange, median, setting, table } from './benchmark.ts';
 import { findEtcd, type Program } from './go-programs.ts';
 import { settle } from './settle.ts';
 import { raftwrightCommand, StoreCluster } from './store-cluster.ts';
 import { StoreLoad } from './store-load.ts';
-import {
-  type MeasuredRound,
-  mainThreadTable,
-  type Result,
-  rateColumns,
-  resultTable,
-} from './store-results.ts';
+import { type MeasuredRound, mainThreadTable, type Result, resultTable } from './store-results.ts';
 import { type Dataset, datasets, type StoreWorkload } from './store-workloads.ts';
 
 const runs = 3;
@@ -52,13 +46,6 @@ type Comparison = readonly [own: MeasuredProgram, peer: MeasuredProgram];
 interface RunningStore extends MeasuredProgram {
   readonly cluster: StoreCluster;
   readonly load: StoreLoad;
-}
-
-/** @throws Error if the environment variable is not a positive number */
-function setting(name: string, defaultValue: number): number {
-  const value = Number(process.env[name] || defaultValue);
-  if (value > 0 && Number.isFinite(value)) return value;
-  throw new Error(`${name} must be a positive number, not ${process.env[name]}`);
 }
 
 const keysOf = ({ keys }: Dataset, { scale }: Settings): number => Math.ceil(keys * scale);
@@ -203,50 +190,32 @@ export const store: Benchmark = {
       print,
     };
     const plain = await compare(settings, runs, false);
-    print(resultTable(resultsOf(plain)));
+    const results = resultsOf(plain);
+    print(resultTable(results));
+    print(
+      `The busiest main thread, which limits members on dedicated machines:\n${mainThreadTable(results)}`,
+    );
+    print(
+      `Filling the stores, with the sizes of one member afterwards:\n${fillTable(plain, settings)}`,
+    );
     const secured = resultsOf(await compare(settings, 1, true));
-    print(resultTable(secured));
-    return `Each store has three members, which sync each write to disk. Members and clients share the CPUs. The clients use
-etcd's Go library, with 12 connections to all members, and their reads are linearizable. Values compress about as well
-as Kubernetes' objects.
+    print(`With mutual TLS, as a user with a password:\n${resultTable(secured)}`);
+    return `Each store has three members, which sync each write to disk, and share the CPUs with etcd's Go client. Reads are
+linearizable. Values compress about as well as Kubernetes' objects.
 
 ${workloadTable(settings)}
 
-Each of ${runs} runs starts new members, and runs the workloads in this order. The stores alternate: a round
-of ${formatNumber(settings.roundMs / 1000, 1)} s warms them up, and a second one is measured. The measured round of *steady* is ${pacedRoundFactor} times as long.
+Each of ${runs} runs starts new members. The stores alternate: a round of ${formatNumber(settings.roundMs / 1000, 1)} s warms them up, and a second one is measured.
+Speed means throughput, except in *steady*: there it is the p99 latency from each operation's scheduled start, in a round ${pacedRoundFactor} times as long.
+CPU time is per operation, summed over all members, and includes background work and compactions. It is the better
+guide, because the clients' own work limits the ratio of speed.
 
-- Ratios show the range over the runs. The longest latency and the memory per member are maxima; the rest are medians.
-- CPU time is per operation, summed over all members. It includes background work until the members are idle,
-  and in *steady*, *update* and *blob* a compaction after each round.
-- Speed means throughput. For *steady*, it means 99th percentile latency, measured from each operation's scheduled start.
+Each pair of values is raftwright / ${settings.etcd.name}. A ratio above 1 means that raftwright is better. Ratios show the range over
+the runs. The longest latency and the memory per member are maxima; the rest are medians.
 
-The comparison is with ${settings.etcd.name}. Each pair of values is raftwright / etcd. A ratio above 1 means that raftwright is better.
+${resultTable(results)}
 
-${resultTable(resultsOf(plain))}
-
-The clients' own work limits the ratio of speed, so CPU time is the better guide.
-
-### The main thread
-
-A member does nearly all its work in one thread. So the busiest such thread limits the throughput of
-members on dedicated machines. At a higher rate more operations share a batch, and each takes less time.
-
-${mainThreadTable(resultsOf(plain))}
-
-### With TLS and users
-
-In one more run, all connections use mutual TLS. The clients log in with a password, as a user who may read and write one prefix.
-
-${resultTable(secured, rateColumns)}
-
-### Space
-
-Four clients write the values, up to 100 in a transaction. The first row runs on members that have just started. Sizes are
-those of one member right afterwards, including data left by earlier workloads. The newest writes may be only in the Raft log.
-
-${fillTable(plain, settings)}
-
-The benchmark builds etcd and the clients with Go; \`ETCD\` may name another etcd. The settings were
-\`SEED=${settings.seed} SCALE=${settings.scale} ROUND_MS=${settings.roundMs}\`; the scale multiplies the number of values at the start.`;
+The command also prints results for TLS, disk space and the main thread. \`ETCD\` may name another etcd. The settings were
+\`SEED=${settings.seed} SCALE=${settings.scale} ROUND_MS=${settings.roundMs}\`; the scale multiplies the number of values.`;
   },
 };

@@ -108,7 +108,7 @@ course-comparison: build ## count the course's seeded mistakes that a one-minute
 
 ##@ Measure
 
-bench: build ## run all benchmarks, in about 100 minutes, and update docs/benchmarks.md; ARGS='nodes failover' runs only these
+bench: build ## run all benchmarks, in about 100 minutes, and update docs/benchmarks.md; ARGS=etcd-raft runs only the README's comparison
 	node dist/test/benchmarks/run.js $(ARGS)
 
 bench-storage: build ## compare the write-ahead log's throughput with raw disk writes; ARGS='--dir DIR'

@@ -1,27 +1,26 @@
 /**
  * `make bench`: runs all benchmarks, or the named ones, and replaces their sections of
- * docs/benchmarks.md. The introduction and the other sections are not generated, and stay.
+ * docs/benchmarks.md and the table in README.md. The other sections are not generated, and stay.
  */
 
 import { execFileSync } from 'node:child_process';
 import { readFileSync, writeFileSync } from 'node:fs';
-import { cpus, release, totalmem, type } from 'node:os';
+import { cpus, totalmem, type } from 'node:os';
 import { availability } from './availability.ts';
 import type { Benchmark } from './benchmark.ts';
 import { checker } from './checker.ts';
-import { closedLoop } from './closed-loop.ts';
 import { core } from './core.ts';
 import { engine } from './engine.ts';
+import { etcdRaft } from './etcd-raft.ts';
 import { failover } from './failover.ts';
 import { growth } from './growth.ts';
 import { http } from './http.ts';
 import { latency } from './latency.ts';
 import { loop } from './loop.ts';
-import { maelstrom } from './maelstrom.ts';
 import { networks } from './networks.ts';
 import { nodes } from './nodes.ts';
 import { overload } from './overload.ts';
-import { withRun, withSection } from './page.ts';
+import { withMarkedText, withSection } from './page.ts';
 import { restart } from './restart.ts';
 import { rpc } from './rpc.ts';
 import { samples } from './samples.ts';
@@ -33,27 +32,19 @@ import { store } from './store.ts';
 import { workloads } from './workloads.ts';
 
 /** The benchmarks that have a section on the page, in its order. */
-const published: readonly Benchmark[] = [
-  maelstrom,
-  closedLoop,
-  nodes,
-  failover,
-  availability,
-  sizes,
-  samples,
-  http,
-  store,
-  steady,
-  overload,
-  growth,
-  restart,
-  networks,
-  engine,
-];
+const published: readonly Benchmark[] = [etcdRaft, failover, sizes, store, overload, engine];
 
 /** The results of the additional benchmarks are only printed. */
 const benchmarks: readonly Benchmark[] = [
   ...published,
+  nodes,
+  availability,
+  samples,
+  http,
+  steady,
+  growth,
+  restart,
+  networks,
   workloads,
   latency,
   saturated,
@@ -64,15 +55,17 @@ const benchmarks: readonly Benchmark[] = [
   checker,
 ];
 
-const pageFile = 'docs/benchmarks.md';
-
-/** Describes the commit and the machine as a Markdown list. */
+/** Describes the machine and the commit. */
 function describeRun(): string {
   const [cpu] = cpus();
   const describe = ['describe', '--always', '--dirty', '--exclude', '*'];
   const commit = execFileSync('git', describe).toString().trim();
-  return `- Commit: ${commit}
-- Machine: ${cpus().length} × ${cpu?.model.trim()}, ${Math.round(totalmem() / 2 ** 30)} GiB, ${type()} ${release()}, Node.js ${process.version}`;
+  const machine = `${cpus().length} × ${cpu?.model.trim()}, ${Math.round(totalmem() / 2 ** 30)} GiB`;
+  return `${machine}, ${type()}, Node.js ${process.version}, commit ${commit}`;
+}
+
+function edit(file: string, change: (page: string) => string): void {
+  writeFileSync(file, change(readFileSync(file, 'utf8')));
 }
 
 const requestedNames = process.argv.slice(2);
@@ -88,7 +81,6 @@ const print = (line: string): void => void process.stderr.write(`${line}\n`);
 // Before the measurements, because the working tree may change while they run.
 const run = describeRun();
 const isFullRun = requestedNames.length === 0;
-const sections: string[] = [];
 for (const { name, title, missingDependency, measure } of benchmarks) {
   if (!isFullRun && !requestedNames.includes(name)) continue;
   print(`--- ${name}`);
@@ -99,13 +91,14 @@ for (const { name, title, missingDependency, measure } of benchmarks) {
     continue;
   }
   const startMs = performance.now();
-  const text = (await measure(print)).trim();
+  const result = await measure(print);
   print(`--- ${name} took ${Math.round((performance.now() - startMs) / 1000)} s`);
-  const runHeader = isFullRun ? '' : `${run}\n\n`;
-  const section = `## ${title}\n\n\`make bench ARGS=${name}\`\n\n${runHeader}${text}\n`;
-  // Print the section now, so that it is not lost if a later benchmark fails.
+  const { text, readme } = typeof result === 'string' ? { text: result, readme: null } : result;
+  const command = `make bench ARGS=${name}`;
+  const section = `## ${title}\n\n\`${command}\`, on ${run}.\n\n${text.trim()}\n`;
+  // Save the results now, so that they are not lost if a later benchmark fails.
   process.stdout.write(`${section}\n`);
-  if (published.some((benchmark) => benchmark.name === name)) sections.push(section);
+  if (published.some((benchmark) => benchmark.name === name))
+    edit('docs/benchmarks.md', (page) => withSection(page, section));
+  if (readme !== null) edit('README.md', (page) => withMarkedText(page, command, readme));
 }
-const page = readFileSync(pageFile, 'utf8');
-writeFileSync(pageFile, sections.reduce(withSection, isFullRun ? withRun(page, run) : page));

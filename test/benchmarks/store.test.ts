@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { summaryTable, table } from './benchmark.ts';
-import { withRun, withSection } from './page.ts';
+import { withMarkedText, withSection } from './page.ts';
 import { settle } from './settle.ts';
 import { type MeasuredRound, mainThreadTable, resultTable } from './store-results.ts';
 
@@ -67,11 +67,12 @@ test('withSection replaces only the section with the same heading, or appends a 
   assert.equal(withSection(page, '## Other\n\ne\n'), `${page}\n## Other\n\ne\n`);
 });
 
-test('withRun replaces only the Commit and Machine lines in the introduction of the benchmarks page', () => {
-  const run = (name: string): string => `- Commit: ${name}\n- Machine: ${name}`;
-  const page = (name: string): string =>
-    `# Page\n\nby hand\n\n${run(name)}\n\n## By hand\n\n${run('other')}\n`;
-  assert.equal(withRun(page('old'), run('new')), page('new'));
+test('withMarkedText replaces only the text between the markers of its command', () => {
+  const page = (text: string): string =>
+    `<!-- other -->\n\na\n\n<!-- end -->\n\n<!-- make -->\n\n${text}\n\n<!-- end -->\n\nb\n`;
+  assert.equal(withMarkedText(page('old'), 'make', 'new'), page('new'));
+  assert.throws(() => withMarkedText(page('old'), 'absent', 'new'), /lacks the markers/);
+  assert.throws(() => withMarkedText('<!-- make -->\n', 'make', 'new'), /lacks the markers/);
 });
 
 test('a benchmark summary table has the selected columns, and the whole table is printed', () => {

@@ -86,7 +86,8 @@ export class Admission {
       if (verdict === verdicts.wait) member.thresholds.onMode?.('a write waits for space');
       return verdict !== verdicts.wait;
     });
-    // The wait timed out, but space may still be freed, so return an error that clients retry.
+    // The wait timed out, but space may still be freed, so report a transient error instead of NOSPACE. The application
+    // must retry it: etcd's Go client does not.
     if (verdict === verdicts.wait && !(hasPut && quota.isFull)) {
       member.thresholds.onMode?.('a write times out waiting for space');
       throw apiError('tooManyRequests');

@@ -409,7 +409,7 @@ function errorOf(
     case 'noLeader':
       return apiError('noLeader');
     default:
-      // Report a timeout as UNAVAILABLE. etcd uses DEADLINE_EXCEEDED, which makes its client library resend the write.
+      // Report a timeout as UNAVAILABLE. DEADLINE_EXCEEDED would make etcd's Go client resend the write.
       return apiError('timedOut');
   }
 }

@@ -50,6 +50,7 @@ const productRules: { readonly [folder: string]: Rule } = {
   common: { values: ['node:'] },
   persistence: { values: ['common', 'node:'], types: ['raft'] },
   replica: { values: ['raft', 'common'], types: ['persistence', 'machine'] },
+  'cluster/replica': { values: ['replica', 'raft', 'common'], types: ['persistence', 'machine'] },
   'cluster/transport': { values: ['replica', 'raft', 'common', 'node:'] },
   'cluster/identity': {
     values: ['replica', 'raft', 'persistence', 'common'],
@@ -57,6 +58,7 @@ const productRules: { readonly [folder: string]: Rule } = {
   },
   'cluster/startup': {
     values: [
+      'cluster/replica',
       'cluster/identity',
       'replica',
       'raft',
@@ -84,6 +86,7 @@ const productRules: { readonly [folder: string]: Rule } = {
         'store/x509',
         'store/client',
         'cluster/startup',
+        'cluster/replica',
         'store/lsm',
         'cluster/identity',
         'cluster/transport',
@@ -112,6 +115,7 @@ const productRules: { readonly [folder: string]: Rule } = {
     values: [
       ...[
         'cluster/startup',
+        'cluster/replica',
         'cluster/identity',
         'cluster/transport',
         'replica',
@@ -139,7 +143,15 @@ const productRules: { readonly [folder: string]: Rule } = {
   'store/cli': {
     values: [
       ...['store/client', 'store/api', 'store/rpc', 'store/server', 'store/embedded', 'store/lsm'],
-      ...['cli', 'cluster/identity', 'persistence', 'replica', 'common', 'node:'],
+      ...[
+        'cli',
+        'cluster/identity',
+        'cluster/replica',
+        'persistence',
+        'replica',
+        'common',
+        'node:',
+      ],
     ],
   },
   cli: { values: ['common', 'node:'] },

@@ -1,5 +1,6 @@
 /** The interface of a running node. */
 
+import { PendingCount } from '../cluster/replica/pending-count.ts';
 import { messageOf } from '../common/message-of.ts';
 import {
   checkOptionalOptions,
@@ -10,7 +11,6 @@ import {
 import type { Shutdown } from '../common/shutdown.ts';
 import type { RaftStatus } from '../raft/index.ts';
 import type { Operation, Outcome } from '../replica/index.ts';
-import { PendingCount } from '../replica/pending-count.ts';
 import type { ControlRequest } from './admin/control-request.ts';
 import type { Controls } from './admin/controls.ts';
 import {

@@ -6,18 +6,24 @@
  * All attempts of a command use the same sequence number in this node's session, so the command takes effect once and
  * the result of any attempt is valid. A command is retried when the leader changes, when an attempt is rejected, and
  * after a timeout, because messages can be lost. The timeout backs off exponentially, so that retries do not flood the
- * leader. Large commands and results are exceptions to these rules: see large-payloads.ts.
+ * leader.
+ *
+ * The leader sends back the result of a forwarded command, unless it is large. This node then takes the result from its own
+ * state machine.
  */
 
 import type { SessionCommand, SessionResult } from '../machine/session-command.ts';
 import { randomIncarnation, sequencesPerIncarnation } from '../raft/incarnation.ts';
-import { type CommandEntry, createRandom, type LogIndex, type NodeId } from '../raft/index.ts';
-import type { CoreRequests, OutcomeCallback } from './core-requests.ts';
-import type { Driver } from './driver.ts';
-import { LargePayloads } from './large-payloads.ts';
+import {
+  type CommandEntry,
+  createRandom,
+  hasQuorum,
+  type LogIndex,
+  type NodeId,
+} from '../raft/index.ts';
+import type { Driver, OnOutcome } from './driver.ts';
 import { LocalSession } from './local-session.ts';
 import type { Outcome } from './operation.ts';
-import type { PeerLinks } from './peer-links.ts';
 import type { ReplicaOptions } from './replica-options.ts';
 import {
   type Attempt,
@@ -44,53 +50,42 @@ const rejectionBackoffStepMs = 20;
 
 export class Dispatcher<Command, Query, Result> {
   readonly #options: ReplicaOptions<Command, Query, Result>;
-  readonly #driver: Driver<Command>;
-  readonly #links: PeerLinks<Command, Result>;
-  readonly #coreRequests: CoreRequests<Command, Query, Result>;
-  readonly #requests = new Requests<Command, Query, Result>((request) => this.#release(request));
+  readonly #driver: Driver<Command, Query, Result>;
+  readonly #requests = new Requests<Command, Query, Result>((request) => this.release(request));
   readonly #session: LocalSession<Command, Query, Result>;
-  readonly #largePayloads: LargePayloads<Command, Query, Result>;
   #leader: NodeId | null = null;
   #nextAttempt: number;
   /** A lower bound on the next retry time of all pending requests. */
   #earliestRetryMs = Number.POSITIVE_INFINITY;
-  /** Whether the `beforeSend` hook has deferred a command since `tick` last retried the pending requests. */
-  #hasDeferredCommands = false;
 
   constructor(
     options: ReplicaOptions<Command, Query, Result>,
-    driver: Driver<Command>,
-    links: PeerLinks<Command, Result>,
-    coreRequests: CoreRequests<Command, Query, Result>,
+    driver: Driver<Command, Query, Result>,
   ) {
     const incarnation = randomIncarnation(createRandom(options.seed));
     this.#options = options;
     this.#driver = driver;
-    this.#links = links;
-    this.#coreRequests = coreRequests;
-    this.#largePayloads = new LargePayloads(options, this.#requests);
     this.#session = new LocalSession({ node: options.id, life: incarnation });
     this.#nextAttempt = incarnation * sequencesPerIncarnation;
   }
 
   /** The leader as far as this node knows. Null if there is none, or if the replica has stopped. */
   get leader(): NodeId | null {
-    return this.#driver.isStopped ? null : this.#leader;
+    return this.#driver.stopReason === null ? this.#leader : null;
   }
 
-  /** Whether a leader is known and can commit. */
+  /** Whether requests can make progress: a follower must be able to reach the leader, and a leader a quorum. */
   get hasUsableLeader(): boolean {
-    return this.leader !== null && this.#links.canServe(this.leader);
-  }
-
-  /** Until this time, the deadlines of requests are extended. */
-  get slowUntilMs(): number {
-    return this.#links.slowUntilMs(this.leader);
+    const { leader } = this;
+    const driver = this.#driver;
+    if (leader !== this.#options.id) return leader !== null && driver.reaches(leader);
+    const membership = driver.view.memberships.at(-1)?.membership;
+    return membership !== undefined && hasQuorum(membership, (node) => driver.reaches(node));
   }
 
   /** How long a leader has to answer before a retry. After this time, followers also give up on a silent leader. */
-  get #retryTimeoutMs(): number {
-    return this.#links.responseTimeoutMs(this.leader);
+  protected get retryTimeoutMs(): number {
+    return this.#driver.responseTimeoutMs(this.leader);
   }
 
   /** The number of open requests. */
@@ -115,16 +110,12 @@ export class Dispatcher<Command, Query, Result> {
   }
 
   submit(request: NewRequest<Command, Query, Result>): void {
-    const opened = this.#requests.open(request);
-    // If `beforeSend` has deferred earlier commands, defer this one to the next tick too, to preserve their order.
-    if (this.#hasDeferredCommands && opened.operation?.kind === 'command') this.#retryAt(opened, 0);
-    else this.#dispatch(opened);
+    this.dispatchNew(this.#requests.open(request));
     this.#driver.setTimer();
   }
 
-  /** Records that a large message is still in transit to or from `node`. */
-  recordSlowTransfer(node: NodeId): void {
-    if (node === this.#leader) this.#largePayloads.recordTransfer();
+  protected dispatchNew(request: Request<Command, Query, Result>): void {
+    this.#dispatch(request);
   }
 
   /** Handles a leader change by sending all pending requests to the new leader, even those already sent elsewhere. */
@@ -147,13 +138,20 @@ export class Dispatcher<Command, Query, Result> {
 
   /** Retries requests that have waited long enough, and ends those whose deadline has passed. */
   tick(nowMs: number): void {
-    if (nowMs >= this.#requests.dueMs) this.#requests.expire(nowMs, this.slowUntilMs);
-    if (this.#leader === null || nowMs < this.#earliestRetryMs) return;
+    if (nowMs >= this.#requests.dueMs) this.#requests.expire(nowMs, this.slowUntilMs());
+    if (this.#leader !== null && nowMs >= this.#earliestRetryMs) this.retryDue(nowMs);
+  }
+
+  /** Until this time, requests that allow it may exceed their deadline. */
+  slowUntilMs(): number {
+    return 0;
+  }
+
+  protected retryDue(nowMs: number): void {
     this.#earliestRetryMs = Number.POSITIVE_INFINITY;
-    this.#hasDeferredCommands = false;
     for (const request of this.#requests.all) {
       if (request.retryAtMs <= nowMs) this.#dispatch(request);
-      else this.#retryAt(request, request.retryAtMs);
+      else this.retryAt(request, request.retryAtMs);
     }
   }
 
@@ -161,29 +159,25 @@ export class Dispatcher<Command, Query, Result> {
     this.#requests.stop();
   }
 
-  #retryAt(request: Request<Command, Query, Result>, atMs: number): void {
+  protected retryAt(request: Request<Command, Query, Result>, atMs: number): void {
     request.retryAtMs = atMs;
     this.#earliestRetryMs = Math.min(this.#earliestRetryMs, atMs);
   }
 
   #dispatch(request: Request<Command, Query, Result>): void {
-    this.#attempt(request);
-    // `#attempt` may have changed `retryAtMs`, so update the earliest retry time.
-    this.#retryAt(request, request.retryAtMs);
+    if (this.#leader !== null && this.hasUsableLeader) this.attempt(request, this.#leader);
+    // `attempt` may have changed `retryAtMs`, so update the earliest retry time.
+    this.retryAt(request, request.retryAtMs);
   }
 
-  /** Sends a command to the leader, or a query to the local core. Does nothing while no usable leader is known. */
-  #attempt(request: Request<Command, Query, Result>): void {
-    const leader = this.#leader;
-    if (leader === null || !this.#links.canServe(leader)) return;
+  /** Sends a command to the leader, or a query to the local core. */
+  protected attempt(request: Request<Command, Query, Result>, leader: NodeId): void {
     const { operation } = request;
     if (operation?.kind === 'query') return this.#submitToCore(request, operation);
-    if (!this.#runBeforeSend(request)) return;
-    if (!this.#largePayloads.tryAcquire(request)) return;
     const command = this.#session.commandFor(request);
     if (command === null) return;
     if (leader === this.#options.id) this.#submitToCore(request, command);
-    else this.#forward(request, leader, command);
+    else this.forward(request, leader, command);
   }
 
   /** Submits a request to the local core, unless it is already pending there. Local requests need no retry timer. */
@@ -196,32 +190,24 @@ export class Dispatcher<Command, Query, Result> {
     if (isPendingAt(request, id)) return;
     const attempt = { to: id, number: this.#nextAttempt++ };
     beginAttempt(request, attempt);
-    const onOutcome: OutcomeCallback<Result> = (outcome) =>
+    const onOutcome: OnOutcome<Result> = (outcome) =>
       this.#handleOutcome(request, attempt, outcome);
-    if (payload.kind === 'query') this.#coreRequests.read(payload.query, onOutcome);
-    else this.#coreRequests.propose(payload, request.bytes, onOutcome);
+    if (payload.kind === 'query') this.#driver.read(payload.query, onOutcome);
+    else this.#driver.propose(payload, request.bytes, onOutcome);
   }
 
   /** Sends a command to the leader on another node, and sets the time of its retry. */
-  #forward(
+  protected forward(
     request: Request<Command, Query, Result>,
     to: NodeId,
     command: SessionCommand<Command>,
   ): void {
-    const { id, clock } = this.#options;
-    const nowMs = clock.now();
-    const isOverdue = request.retryDelayMs > 0 && isPendingAt(request, to);
-    request.retryDelayMs = this.#nextDelay(request);
-    request.retryAtMs = nowMs + request.retryDelayMs;
-    if (isOverdue && this.#largePayloads.isLinkBusy(nowMs, this.#retryTimeoutMs)) return;
-    const timeoutMs = attemptTimeoutMs(request, nowMs);
-    const poll = this.#largePayloads.statusPollFor(request, to, timeoutMs);
-    if (poll !== null) return this.#links.send(poll);
+    const timeoutMs = this.backOff(request);
     const attempt = { to, number: this.#nextAttempt++ };
     beginAttempt(request, attempt);
-    this.#links.send({
+    this.#driver.send({
       kind: 'forwardRequest',
-      from: id,
+      from: this.#options.id,
       to,
       id: request.id,
       attempt: attempt.number,
@@ -231,27 +217,19 @@ export class Dispatcher<Command, Query, Result> {
     });
   }
 
-  /** Returns the timeout for the request's next attempt, with exponential backoff. */
-  #nextDelay({ retryDelayMs }: Request<Command, Query, Result>): number {
-    const retryTimeoutMs = this.#retryTimeoutMs;
-    if (retryDelayMs === 0) return retryTimeoutMs;
-    return Math.min(2 * retryDelayMs, maxBackoffFactor * retryTimeoutMs);
-  }
-
-  /** Runs the `beforeSend` hook on a command before it is first sent. Returns false if the hook defers the command. */
-  #runBeforeSend(request: Request<Command, Query, Result>): boolean {
-    const { beforeSend } = this.#options;
-    const { operation } = request;
-    if (!beforeSend || operation?.kind !== 'command' || request.command !== null) return true;
-    const command = beforeSend(operation.command);
-    if (command === null) this.#hasDeferredCommands = true;
-    else request.operation = { kind: 'command', command };
-    return command !== null;
+  /** Sets the time of the request's next retry. Returns how long the leader should keep the current attempt. */
+  protected backOff(request: Request<Command, Query, Result>): number {
+    const { retryTimeoutMs } = this;
+    const nowMs = this.#options.clock.now();
+    const doubledMs = Math.min(2 * request.retryDelayMs, maxBackoffFactor * retryTimeoutMs);
+    request.retryDelayMs = doubledMs === 0 ? retryTimeoutMs : doubledMs;
+    request.retryAtMs = nowMs + request.retryDelayMs;
+    return attemptTimeoutMs(request, nowMs);
   }
 
   #openSession(): void {
     const request = this.#session.beginOpening();
-    if (request !== null) this.#retryAt(this.#requests.open(request), 0);
+    if (request !== null) this.retryAt(this.#requests.open(request), 0);
   }
 
   /** Handles the response to a forwarded command. */
@@ -259,8 +237,7 @@ export class Dispatcher<Command, Query, Result> {
     const { from, id, attempt, outcome } = message;
     const request = this.#requests.get(id);
     if (request === null) return;
-    if (outcome.kind === 'done' && this.#largePayloads.usesLocalResult(request, outcome.result))
-      return;
+    if (outcome.kind === 'done' && this.#usesLocalResult(request, outcome.result)) return;
     const isAwaited = this.#handleOutcome(request, { to: from, number: attempt }, outcome);
     if (isAwaited) this.#options.observer?.onForwarded?.(outcome);
   }
@@ -270,8 +247,30 @@ export class Dispatcher<Command, Query, Result> {
     { command, index }: CommandEntry<SessionCommand<Command>>,
     result: SessionResult<Result>,
   ): void {
-    for (const request of this.#largePayloads.waitingFor(command, result))
-      this.#handleResult(request, result, index);
+    const { isLargeResult } = this.#options;
+    if (isLargeResult === undefined || command.kind !== 'command' || this.size === 0) return;
+    if (result.kind === 'applied' && !isLargeResult(result.result)) return;
+    for (const request of this.#requests.all) {
+      const sent = request.command?.kind === 'command' ? request.command : null;
+      const isSame = sent?.session === command.session && sent.sequence === command.sequence;
+      if (isSame && this.#usesLocalResult(request, result))
+        this.#handleResult(request, result, index);
+    }
+  }
+
+  /**
+   * Whether to ignore the leader's response and take the command's result from the local state machine. This applies to
+   * large results, and to a retried command that the leader reports as `forgotten`. Large results are the first to be
+   * evicted from the session cache, but this node still computes the result when it applies the original entry.
+   */
+  #usesLocalResult(
+    { attempts, hasUnknownAttempt }: Request<Command, Query, Result>,
+    result: SessionResult<Result>,
+  ): boolean {
+    const { isLargeResult } = this.#options;
+    if (isLargeResult === undefined) return false;
+    if (result.kind === 'applied') return isLargeResult(result.result);
+    return result.kind === 'forgotten' && (attempts.length > 1 || hasUnknownAttempt);
   }
 
   /** Handles the outcome of one attempt to execute a request. Returns false if that attempt is no longer pending. */
@@ -292,7 +291,7 @@ export class Dispatcher<Command, Query, Result> {
       case 'unknown':
         // Retrying is safe: if the command was already applied, the session returns the cached result.
         request.hasUnknownAttempt = true;
-        if (outcome.reason === 'stopped') this.#retryElsewhere(request, attempt);
+        if (outcome.reason === 'stopped') this.retryElsewhere(request, attempt);
         else this.#retrySoon(request);
         break;
     }
@@ -305,35 +304,30 @@ export class Dispatcher<Command, Query, Result> {
     attempt: Attempt,
     outcome: Extract<Outcome<never>, { kind: 'refused' }>,
   ): void {
-    if (outcome.reason !== 'overloaded') return this.#retryElsewhere(request, attempt);
+    if (outcome.reason !== 'overloaded') return this.retryElsewhere(request, attempt);
     if (!opensSession(request) && definitelyHadNoEffect(request)) {
       return this.#requests.settle(request, outcome);
     }
-    this.#retryAfterTimeout(request);
+    this.retryAfterTimeout(request);
   }
 
-  /**
-   * Retries a request whose receiver has stopped, or is giving up leadership. A large command waits for the next leader
-   * or the timeout, because the same node would not accept it.
-   */
-  #retryElsewhere(request: Request<Command, Query, Result>, { to }: Attempt): void {
-    if (to === this.#leader && this.#largePayloads.isLarge(request))
-      this.#retryAfterTimeout(request);
-    else this.#retrySoon(request);
+  /** Retries a request whose receiver has stopped, or is giving up leadership. */
+  protected retryElsewhere(request: Request<Command, Query, Result>, _attempt: Attempt): void {
+    this.#retrySoon(request);
   }
 
-  #retryAfterTimeout(request: Request<Command, Query, Result>): void {
-    this.#retryAt(request, this.#options.clock.now() + this.#retryTimeoutMs);
+  protected retryAfterTimeout(request: Request<Command, Query, Result>): void {
+    this.retryAt(request, this.#options.clock.now() + this.retryTimeoutMs);
   }
 
   /** Schedules a retry of the request with backoff, unless it is already pending at the current leader. */
   #retrySoon(request: Request<Command, Query, Result>): void {
     if (isPendingAt(request, this.#leader)) return;
     request.retryDelayMs = 0;
-    this.#retryAt(request, this.#options.clock.now() + request.refusalDelayMs);
+    this.retryAt(request, this.#options.clock.now() + request.refusalDelayMs);
     request.refusalDelayMs = Math.min(
       2 * request.refusalDelayMs + rejectionBackoffStepMs,
-      this.#retryTimeoutMs,
+      this.retryTimeoutMs,
     );
   }
 
@@ -389,11 +383,11 @@ export class Dispatcher<Command, Query, Result> {
       return this.#requests.settle(request, { kind: 'unknown', reason: 'forgotten' });
     }
     this.#session.releaseSequence(request);
-    this.#retryAt(request, 0);
+    this.retryAt(request, 0);
   }
 
-  #release(request: Request<Command, Query, Result>): void {
+  /** Called when no client is waiting for the request any more. */
+  protected release(request: Request<Command, Query, Result>): void {
     this.#session.recordEnded(request);
-    this.#largePayloads.release(request);
   }
 }

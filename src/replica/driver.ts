@@ -1,27 +1,46 @@
 /**
- * Runs the Raft core: gives it inputs and ticks, and drains its effects.
+ * Drives the Raft core: gives it inputs, and executes its effects on the log store, the transport and the state machine.
  *
  * Each input is passed to the core at once. The effects are drained later, once for all inputs that arrived together
  * (`Clock.defer`). A busy node therefore batches its writes and messages.
+ *
+ * A request to the core gets an ID, and waits in one table until an effect with that ID answers it.
  */
 
-import { messageOf } from '../common/message-of.ts';
-import type { SessionCommand } from '../machine/session-command.ts';
-import type { Effect, Input, Raft, RaftView } from '../raft/index.ts';
-import { haltReasonOf } from './applier.ts';
-import { defaultTickMs, type ReplicaOptions } from './replica-options.ts';
+import { messageOf, stackOf } from '../common/message-of.ts';
+import { TransientMap } from '../common/transient-map.ts';
+import type { SessionCommand, SessionResult } from '../machine/session-command.ts';
+import {
+  asRequestId,
+  type CommandEntry,
+  type Effect,
+  type Input,
+  type NodeId,
+  type PersistEffect,
+  type Raft,
+  type RaftView,
+  type Refusal,
+  type RequestId,
+  type SnapshotMeta,
+} from '../raft/index.ts';
+import { maxResponseTimeout, responseTimeoutFor } from '../raft/timing/links.ts';
+import type { Applier } from './applier.ts';
+import type { Observer } from './observer.ts';
+import { type ControlOutcome, type Outcome, outcomeOf } from './operation.ts';
+import {
+  defaultTickMs,
+  type ReplicaMessage,
+  type ReplicaOptions,
+  sessionBytes,
+} from './replica-options.ts';
 import { Ticks } from './ticks.ts';
 
-type DriverOptions = Pick<
-  ReplicaOptions<never, never, never>,
-  'clock' | 'tickMs' | 'isHeld' | 'observer'
->;
-
-/** What a `Driver` needs from the rest of its replica. */
-interface DriverHost<Command> {
-  execute(effect: Effect<SessionCommand<Command>>): void;
-  /** Throws if another process has taken over this node's storage. */
-  checkOwnership(): void;
+/** What a driver reports to the rest of its replica. */
+export interface DriverListener<Command, Result> {
+  /** The node's role, term or leader has changed. */
+  onRoleChange(leader: NodeId | null): void;
+  /** The state machine has applied a command for which no `propose` call is waiting. */
+  onApplied(entry: CommandEntry<SessionCommand<Command>>, result: SessionResult<Result>): void;
   /** The earliest time at which a request may have to be retried or timed out. */
   dueMs(): number;
   /** Retries and times out the requests that are due. */
@@ -30,54 +49,97 @@ interface DriverHost<Command> {
   stop(reason: string): void;
 }
 
-/** Whether an effect answers a read or may confirm one, which would be stale if another process now runs this node. */
-const speaksForNode = ({ kind }: Effect<unknown>): boolean =>
-  kind === 'readReady' || kind === 'send';
+export type OnOutcome<Result> = (outcome: Outcome<SessionResult<Result>>) => void;
 
-export class Driver<Command> {
-  readonly #core: Raft<SessionCommand<Command>>;
-  readonly #options: DriverOptions;
-  readonly #host: DriverHost<Command>;
+/** A request that the core has not answered yet. */
+type Pending<Query, Result> =
+  | { readonly kind: 'command'; readonly onOutcome: OnOutcome<Result> }
+  | { readonly kind: 'query'; readonly onOutcome: OnOutcome<Result>; readonly query: Query }
+  | { readonly kind: 'control'; readonly onOutcome: (outcome: ControlOutcome) => void };
+
+export type SessionApplier<Command, Query, Result> = Applier<
+  SessionCommand<Command>,
+  Query,
+  SessionResult<Result>
+>;
+
+type EffectOf<Command, Kind> = Extract<Effect<SessionCommand<Command>>, { kind: Kind }>;
+
+export class Driver<Command, Query, Result> {
+  readonly core: Raft<SessionCommand<Command>>;
+  /** A live, read-only view of the core's state. */
+  readonly view: RaftView;
+  readonly #options: ReplicaOptions<Command, Query, Result>;
+  readonly #observer: Observer;
+  readonly #applier: SessionApplier<Command, Query, Result>;
+  readonly #listener: DriverListener<Command, Result>;
   readonly #ticks: Ticks;
+  readonly #pending = new TransientMap<RequestId, Pending<Query, Result>>();
+  #nextRequestId = 1;
   #isDrainDue = false;
-  #isStopped = false;
-  #stopReason: string | null = null;
+  /** The first storage write error. It is kept as the halt's cause, because the core receives only its message. */
+  #storeFailure: Error | undefined;
+  /** Null while the replica is running. */
+  stopReason: string | null = null;
 
   constructor(
-    options: DriverOptions,
+    options: ReplicaOptions<Command, Query, Result>,
     core: Raft<SessionCommand<Command>>,
-    host: DriverHost<Command>,
+    applier: SessionApplier<Command, Query, Result>,
+    listener: DriverListener<Command, Result>,
   ) {
-    const { clock, tickMs = defaultTickMs, isHeld } = options;
+    const { clock, tickMs = defaultTickMs, observer = {} } = options;
+    this.core = core;
+    this.view = core.state;
     this.#options = options;
-    this.#core = core;
-    this.#host = host;
-    this.#ticks = new Ticks(clock, tickMs, () => this.#onTimer(), isHeld);
+    this.#observer = observer;
+    this.#applier = applier;
+    this.#listener = listener;
+    this.#ticks = new Ticks(clock, tickMs, () => this.#onTimer());
   }
 
-  /** A live, read-only view of the core's state. */
-  get view(): RaftView {
-    return this.#core.state;
+  /** Proposes a command whose size is `bytes`. Its outcome is known once its entry is applied or replaced. */
+  propose(command: SessionCommand<Command>, bytes: number, onOutcome: OnOutcome<Result>): void {
+    const requestId = this.#open({ kind: 'command', onOutcome });
+    this.step({ kind: 'propose', requestId, command, bytes: sessionBytes + bytes });
   }
 
-  get isStopped(): boolean {
-    return this.#isStopped;
+  /** Asks the core for a read index, and runs the query once the log is applied up to there. */
+  read(query: Query, onOutcome: OnOutcome<Result>): void {
+    const { readConsistency: consistency = 'linearizable' } = this.#options;
+    const requestId = this.#open({ kind: 'query', onOutcome, query });
+    this.step({ kind: 'read', requestId, consistency });
   }
 
-  get stopReason(): string | null {
-    return this.#stopReason;
+  /** Submits a membership change or a leadership transfer. */
+  control(input: (requestId: RequestId) => Input<never>): Promise<ControlOutcome> {
+    if (this.stopReason !== null) return Promise.resolve({ kind: 'stopped' });
+    return new Promise((onOutcome) => this.step(input(this.#open({ kind: 'control', onOutcome }))));
+  }
+
+  #open(request: Pending<Query, Result>): RequestId {
+    const requestId = asRequestId(this.#nextRequestId++);
+    this.#pending.set(requestId, request);
+    return requestId;
+  }
+
+  #take(requestId: RequestId | null): Pending<Query, Result> | undefined {
+    if (requestId === null) return undefined;
+    const request = this.#pending.get(requestId);
+    this.#pending.delete(requestId);
+    return request;
   }
 
   /** Passes an input to the core, and schedules a drain. Does nothing after a stop. */
   step(input: Input<SessionCommand<Command>>): void {
-    if (this.#isStopped) return;
-    for (const tick of this.#ticks.beforeInput(this.#core.state)) this.step(tick);
+    if (this.stopReason !== null) return;
+    for (const tick of this.#ticks.beforeInput(this.view)) this.step(tick);
     try {
-      this.#core.step(input);
-      this.#options.observer?.onStep?.(input, this.#core.state);
+      this.core.step(input);
+      this.#observer.onStep?.(input, this.view);
     } catch (error) {
       // After a broken invariant, this replica must stop.
-      this.halt(haltReasonOf(error), error, input);
+      this.halt(stackOf(error), error, input);
     }
     if (this.#isDrainDue) return;
     this.#isDrainDue = true;
@@ -87,27 +149,146 @@ export class Driver<Command> {
   readonly #drain = (): void => {
     try {
       // Drain until nothing is left, because executing effects can cause new ones.
-      while (!this.#isStopped) {
-        const effects = this.#core.drain();
+      while (this.stopReason === null) {
+        const effects = this.core.drain();
         if (effects.length === 0) {
-          this.#options.observer?.onIdle?.();
+          this.#observer.onIdle?.();
           break;
         }
-        if (effects.some(speaksForNode) && !this.#ownsStorage()) break;
-        this.#options.observer?.onDrain?.(effects, this.#core.state);
-        for (const effect of effects) this.#host.execute(effect);
+        if (!this.#ownsStorageFor(effects)) break;
+        this.#observer.onDrain?.(effects, this.view);
+        for (const effect of effects) this.execute(effect);
       }
     } catch (error) {
-      this.halt(haltReasonOf(error), error);
+      this.halt(stackOf(error), error);
     }
     this.#isDrainDue = false;
     this.setTimer();
   };
 
-  /** Halts the replica, and returns false, if another process has taken over its storage. */
-  #ownsStorage(): boolean {
+  protected execute(effect: Effect<SessionCommand<Command>>): void {
+    switch (effect.kind) {
+      case 'send':
+        return this.send(effect.message);
+      case 'persist':
+        return this.#persist(effect);
+      case 'apply':
+        return this.#apply(effect);
+      case 'readReady':
+        return this.#runQuery(effect.requestId);
+      case 'refuse':
+        return this.#refuse(effect.requestId, effect.refusal);
+      case 'transferred':
+        return this.#completeControl(effect.requestId);
+      case 'takeSnapshot':
+        return this.#takeSnapshot(effect.snapshot);
+      case 'restore':
+        return this.#restore(effect.snapshot);
+      case 'readSnapshot':
+        return this.#readSnapshot(effect);
+      case 'compact':
+        return this.#options.store.compact(effect.index);
+      case 'roleChange':
+        this.#observer.onRoleChange?.(effect);
+        return this.#listener.onRoleChange(effect.leader);
+      case 'drop':
+        return this.#observer.onDropped?.(effect.message, effect.from, effect.reason);
+      case 'halt':
+        return this.halt(effect.reason, this.#storeFailure);
+    }
+  }
+
+  send(message: ReplicaMessage<Command, Result>): void {
+    this.#observer.onSent?.(message);
+    this.#options.transport.send(message);
+  }
+
+  #persist(effect: PersistEffect<SessionCommand<Command>>): void {
+    this.#options.store.write(effect, (failure) => {
+      this.#storeFailure ??= failure ?? undefined;
+      if (failure !== null) return this.step({ kind: 'storageFailed', reason: messageOf(failure) });
+      if (this.stopReason === null) this.handlePersisted(effect);
+    });
+  }
+
+  /** The messages of a write may leave only now that it is durable. */
+  protected handlePersisted({ messages, token }: PersistEffect<SessionCommand<Command>>): void {
+    for (const message of messages) this.send(message);
+    this.step({ kind: 'persisted', token });
+  }
+
+  #apply({ entries, requestIds }: EffectOf<Command, 'apply'>): void {
+    const firstIndex = entries[0]?.index ?? 0;
+    this.#applier.apply(
+      entries,
+      (entry, result) => {
+        const request = this.#take(requestIds[entry.index - firstIndex] ?? null);
+        if (request?.kind !== 'command') return this.#listener.onApplied(entry, result);
+        request.onOutcome({ kind: 'done', result, index: entry.index });
+      },
+      () => {
+        // The requests that are still waiting are membership changes.
+        for (const requestId of requestIds) this.#completeControl(requestId);
+        const last = entries.at(-1);
+        if (last !== undefined) this.step({ kind: 'applied', index: last.index });
+      },
+    );
+  }
+
+  /** Answers a query once the machine has applied the earlier effects, which may go beyond the read index. */
+  #runQuery(requestId: RequestId): void {
+    const request = this.#take(requestId);
+    if (request?.kind !== 'query') return;
+    this.#applier.query(request.query, (result) =>
+      request.onOutcome({ kind: 'done', result, index: this.view.appliedIndex }),
+    );
+  }
+
+  #refuse(requestId: RequestId, refusal: Refusal): void {
+    const request = this.#take(requestId);
+    if (request?.kind === 'control') request.onOutcome({ kind: 'refused', refusal });
+    else request?.onOutcome(outcomeOf(refusal));
+  }
+
+  #completeControl(requestId: RequestId | null): void {
+    const request = this.#take(requestId);
+    if (request?.kind === 'control') request.onOutcome({ kind: 'done' });
+  }
+
+  #takeSnapshot(snapshot: SnapshotMeta): void {
+    this.#applier.takeSnapshot(snapshot, (failure) => {
+      const kind = failure === null ? 'snapshotTaken' : 'snapshotFailed';
+      this.step({ kind, index: snapshot.index });
+    });
+  }
+
+  #restore(snapshot: SnapshotMeta): void {
+    const { index } = snapshot;
+    this.#applier.restore(snapshot, (isRestored) => {
+      if (!isRestored) return this.halt(`snapshot at index ${index} not found in the log store`);
+      this.step({ kind: 'applied', index });
+      this.#observer.onSnapshotRestored?.(index);
+    });
+  }
+
+  #readSnapshot(effect: EffectOf<Command, 'readSnapshot'>): void {
+    const { peer, snapshotIndex, offset, maxBytes } = effect;
+    this.#options.store.readSnapshot(snapshotIndex, offset, maxBytes, (part) => {
+      if (part === null) this.step({ kind: 'snapshotLost', peer, snapshotIndex });
+      else this.step({ kind: 'snapshotRead', peer, chunk: { snapshotIndex, offset, ...part } });
+    });
+  }
+
+  /**
+   * Halts the replica, and returns false, if another process has taken over its storage. An effect that answers a
+   * read, or may confirm one, would then be stale.
+   */
+  #ownsStorageFor(effects: readonly Effect<unknown>[]): boolean {
+    const { store } = this.#options;
+    if (store.checkOwnership === undefined) return true;
     try {
-      this.#host.checkOwnership();
+      if (effects.some(({ kind }) => kind === 'readReady' || kind === 'send'))
+        store.checkOwnership();
       return true;
     } catch (error) {
       this.halt(messageOf(error), error);
@@ -115,16 +296,29 @@ export class Driver<Command> {
     }
   }
 
+  /** False if the transport knows that a node is unreachable. */
+  reaches(node: NodeId): boolean {
+    return node === this.view.id || (this.#options.transport.reaches?.(node) ?? true);
+  }
+
+  /** How long to wait for a node's response. For null and for this node, the slowest link decides. */
+  responseTimeoutMs(node: NodeId | null): number {
+    const { tickMs = defaultTickMs } = this.#options;
+    const { view } = this;
+    const usesSlowestLink = node === null || node === view.id;
+    return tickMs * (usesSlowestLink ? maxResponseTimeout(view) : responseTimeoutFor(view, node));
+  }
+
   /** Sets the timer for the next tick that may have an effect, or for an earlier retry or deadline of a request. */
   setTimer(): void {
-    if (this.#isStopped || this.#ticks.isNextDue) return;
-    this.#ticks.wakeAfter(this.#core.idleTicks, this.#host.dueMs());
+    if (this.stopReason !== null || this.#ticks.isNextDue) return;
+    this.#ticks.wakeAfter(this.core.idleTicks, this.#listener.dueMs());
   }
 
   #onTimer(): void {
-    this.#options.observer?.onTimer?.(this.#ticks.lateMs);
-    for (const tick of this.#ticks.atTimer(this.#core.state)) this.step(tick);
-    this.#host.onTimer();
+    this.#observer.onTimer?.(this.#ticks.lateMs);
+    for (const tick of this.#ticks.atTimer(this.view)) this.step(tick);
+    this.#listener.onTimer();
     this.setTimer();
   }
 
@@ -135,15 +329,17 @@ export class Driver<Command> {
     during: Input<SessionCommand<Command>> | null = null,
   ): void {
     try {
-      this.#options.observer?.onHalted?.(reason, during, cause);
+      this.#observer.onHalted?.(reason, during, cause);
     } finally {
-      this.#host.stop(reason); // even if an observer throws
+      this.#listener.stop(reason); // even if an observer throws
     }
   }
 
   stop(reason: string): void {
-    this.#isStopped = true;
-    this.#stopReason = reason;
+    this.stopReason = reason;
     this.#ticks.stop();
+    this.#applier.stop();
+    for (const request of this.#pending.values())
+      if (request.kind === 'control') request.onOutcome({ kind: 'stopped' });
   }
 }

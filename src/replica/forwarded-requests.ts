@@ -3,26 +3,22 @@
  *
  * A node that gets no response retransmits its command. If the first attempt is still pending, the retry is not
  * proposed, and both attempts receive the same result. Otherwise the command is appended to the log again, and its
- * session deduplicates it. For a large command, the node sends a status poll (`ForwardQuestion`) instead.
+ * session deduplicates it.
  */
 
 import { TransientMap } from '../common/transient-map.ts';
 import type { SessionCommand, SessionResult } from '../machine/session-command.ts';
 import type { NodeId } from '../raft/index.ts';
-import type { CoreRequests } from './core-requests.ts';
-import type { Outcome } from './operation.ts';
-import type { PeerLinks } from './peer-links.ts';
-import { PendingCount } from './pending-count.ts';
+import type { Driver } from './driver.ts';
+import type { Outcome, RefusedReason } from './operation.ts';
 import type { ReplicaOptions } from './replica-options.ts';
-import { smallCommandBytes } from './send-queues.ts';
-import type { ForwardQuestion, ForwardRequest } from './transport.ts';
+import type { ForwardRequest } from './transport.ts';
 
-interface ForwardedRequest {
+export interface ForwardedRequest {
   readonly from: NodeId;
   /** The deduplication key, which is identical for all retries of a command. */
   readonly key: string;
-  /** Whether the command is so large that its sender sends a `ForwardQuestion` instead of retransmitting it. */
-  readonly isLarge: boolean;
+  readonly bytes: number;
   /** The IDs of the original request and its retries, each of which gets a response. Keeps the last `maxAttempts`. */
   readonly attempts: Pick<ForwardRequest<never>, 'id' | 'attempt'>[];
   deadlineMs: number;
@@ -33,36 +29,20 @@ const maxForwardMs = 60_000;
 
 const maxAttempts = 8;
 
-/** How long a leaving node waits for forwarded commands. After that, their senders retry them at the next leader. */
-const maxDrainMs = 5000;
-
-/**
- * A response is assumed to arrive within this multiple of the response timeout, even if it is large or packets are
- * lost.
- */
-const responseTransitFactor = 2;
-
 export class ForwardedRequests<Command, Query, Result> {
   readonly #options: ReplicaOptions<Command, Query, Result>;
-  readonly #links: PeerLinks<Command, Result>;
-  readonly #coreRequests: CoreRequests<Command, Query, Result>;
+  readonly #driver: Driver<Command, Query, Result>;
   readonly #pending = new TransientMap<ForwardedRequest, true>();
   readonly #commands = new TransientMap<string, ForwardedRequest>();
-  /** Maps each recently answered large command to the time by which its response should have arrived. Oldest first. */
-  readonly #responseInTransitUntilMs = new Map<string, number>();
   /** A lower bound on the deadlines of all pending forwarded requests. */
   #earliestDeadlineMs = Number.POSITIVE_INFINITY;
-  readonly #pendingCount = new PendingCount();
-  #isDraining = false;
 
   constructor(
     options: ReplicaOptions<Command, Query, Result>,
-    links: PeerLinks<Command, Result>,
-    coreRequests: CoreRequests<Command, Query, Result>,
+    driver: Driver<Command, Query, Result>,
   ) {
     this.#options = options;
-    this.#links = links;
-    this.#coreRequests = coreRequests;
+    this.#driver = driver;
   }
 
   get size(): number {
@@ -79,13 +59,13 @@ export class ForwardedRequests<Command, Query, Result> {
    *
    * @param isLeading whether this node is the leader; copies are merged only on a leader, because only a leader is sure
    * to complete the pending one
-   * @param isFull whether too many requests are pending; if so, new ones are rejected
+   * @param refusal why new commands are rejected, or null if they are not
    */
   receive(
     message: ForwardRequest<SessionCommand<Command>>,
     nowMs: number,
     isLeading: boolean,
-    isFull: boolean,
+    refusal: RefusedReason | null,
   ): void {
     const { from, id, attempt, command } = message;
     const deadlineMs = deadlineOf(message, nowMs);
@@ -98,44 +78,21 @@ export class ForwardedRequests<Command, Query, Result> {
       return;
     }
     const bytes = this.#sizeOf(message);
-    const request = {
-      from,
-      key,
-      isLarge: bytes > smallCommandBytes,
-      attempts: [{ id, attempt }],
-      deadlineMs,
-    };
-    if (this.#isDraining) return this.#respond(request, { kind: 'refused', reason: 'notLeader' });
-    if (isFull) return this.#respond(request, { kind: 'refused', reason: 'overloaded' });
-    this.#pendingCount.begin();
+    const request = { from, key, bytes, attempts: [{ id, attempt }], deadlineMs };
+    if (refusal !== null) return this.#respond(request, { kind: 'refused', reason: refusal });
     this.#pending.set(request, true);
     if (known === undefined) this.#commands.set(key, request);
     this.#earliestDeadlineMs = Math.min(this.#earliestDeadlineMs, deadlineMs);
-    this.#coreRequests.propose(command, bytes, (outcome) => this.#end(request, outcome));
+    this.#driver.propose(command, bytes, (outcome) => this.end(request, outcome));
+  }
+
+  protected find(key: string): ForwardedRequest | undefined {
+    return this.#commands.get(key);
   }
 
   #sizeOf({ command, bytes }: ForwardRequest<SessionCommand<Command>>): number {
     if (command.kind === 'openSession') return 0;
     return bytes ?? this.#options.sizeOf(command.command);
-  }
-
-  /**
-   * Handles a `ForwardQuestion`, which polls the status of a forwarded command. If the command is pending, the response
-   * is sent when the command completes. Otherwise the outcome is reported as unknown, because the poll may have
-   * overtaken the command.
-   */
-  receiveStatusPoll(message: ForwardQuestion, nowMs: number): void {
-    const { from, to, id, attempt } = message;
-    const known = this.#commands.get(sequenceKeyOf(message));
-    if (known?.from === from) {
-      known.deadlineMs = Math.max(known.deadlineMs, deadlineOf(message, nowMs));
-      return;
-    }
-    // Ignore the poll while the command's response may still be in transit. Replying `unknown` could overtake that
-    // response and cause a needless retransmission.
-    if (nowMs < (this.#responseInTransitUntilMs.get(sequenceKeyOf(message)) ?? 0)) return;
-    const outcome = { kind: 'unknown', reason: 'compacted' } as const;
-    this.#links.send({ kind: 'forwardResponse', from: to, to: from, id, attempt, outcome });
   }
 
   /** Times out the forwarded requests whose deadline has passed. */
@@ -148,14 +105,6 @@ export class ForwardedRequests<Command, Query, Result> {
     }
   }
 
-  /** Rejects new requests, and resolves when the pending ones have ended. */
-  async drain(): Promise<void> {
-    this.#isDraining = true;
-    const cancel = this.#options.clock.after(maxDrainMs, () => this.stop());
-    await this.#pendingCount.whenZero();
-    cancel();
-  }
-
   /** Ends all requests when the replica stops. */
   stop(): void {
     for (const request of [...this.#pending.keys()]) this.#abandon(request, 'stopped');
@@ -163,28 +112,16 @@ export class ForwardedRequests<Command, Query, Result> {
 
   /** Ends a request that the core has not answered. It may still take effect. */
   #abandon(request: ForwardedRequest, reason: 'timedOut' | 'stopped'): void {
-    this.#end(request, { kind: 'unknown', reason });
+    this.end(request, { kind: 'unknown', reason });
   }
 
-  #end(request: ForwardedRequest, outcome: Outcome<SessionResult<Result>>): void {
-    if (!this.#pending.delete(request)) return;
+  /** Sends a request's outcome to its node. Returns false if the request had already ended. */
+  protected end(request: ForwardedRequest, outcome: Outcome<SessionResult<Result>>): boolean {
+    if (!this.#pending.delete(request)) return false;
     const { key } = request;
     if (this.#commands.get(key) === request) this.#commands.delete(key);
-    if (request.isLarge && outcome.kind === 'done') this.#recordAnswered(request);
     this.#respond(request, outcome);
-    this.#pendingCount.end();
-  }
-
-  #recordAnswered({ from, key }: ForwardedRequest): void {
-    const nowMs = this.#options.clock.now();
-    for (const [old, untilMs] of this.#responseInTransitUntilMs) {
-      if (untilMs > nowMs) break;
-      this.#responseInTransitUntilMs.delete(old);
-    }
-    this.#responseInTransitUntilMs.set(
-      key,
-      nowMs + responseTransitFactor * this.#links.responseTimeoutMs(from),
-    );
+    return true;
   }
 
   #respond({ from, attempts }: ForwardedRequest, outcome: Outcome<SessionResult<Result>>): void {
@@ -192,12 +129,12 @@ export class ForwardedRequests<Command, Query, Result> {
     const result = outcome.kind === 'done' ? outcome.result : null;
     if (result?.kind === 'applied' && isLargeResult?.(result.result)) return;
     for (const { id, attempt } of attempts) {
-      this.#links.send({ kind: 'forwardResponse', from: localId, to: from, id, attempt, outcome });
+      this.#driver.send({ kind: 'forwardResponse', from: localId, to: from, id, attempt, outcome });
     }
   }
 }
 
-function deadlineOf({ timeoutMs }: { readonly timeoutMs: number }, nowMs: number): number {
+export function deadlineOf({ timeoutMs }: { readonly timeoutMs: number }, nowMs: number): number {
   return nowMs + Math.min(timeoutMs, maxForwardMs);
 }
 
@@ -207,9 +144,12 @@ function keyOf(command: SessionCommand<unknown>): string {
   return `${command.owner.life} of ${command.owner.node}`;
 }
 
-function sequenceKeyOf({
+export function sequenceKeyOf({
   session,
   sequence,
-}: Pick<ForwardQuestion, 'session' | 'sequence'>): string {
+}: {
+  readonly session: number;
+  readonly sequence: number;
+}): string {
   return `${session}/${sequence}`;
 }

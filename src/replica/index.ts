@@ -7,10 +7,15 @@ export type { SessionCommand, SessionResult } from '../machine/session-command.t
 export { asNodeId, membershipOf } from '../raft/index.ts';
 
 export { type Cancel, type Clock, realClock } from './clock.ts';
-export type { ControlOutcome } from './controls.ts';
 export { joinObservers } from './join-observers.ts';
-export type { Beginning, MachineLoad, Observer } from './observer.ts';
-export type { Operation, Outcome, RefusedReason, UnknownReason } from './operation.ts';
+export type { Beginning, Observer } from './observer.ts';
+export type {
+  ControlOutcome,
+  Operation,
+  Outcome,
+  RefusedReason,
+  UnknownReason,
+} from './operation.ts';
 export {
   type PeerMessageKind,
   parsePeerMessage,

@@ -63,11 +63,3 @@ export interface Observer {
    */
   onHalted?(reason: string, during: Input<unknown> | null, cause?: unknown): void;
 }
-
-/** The current load of a replica's state machine. */
-export interface MachineLoad {
-  /** How long it takes to apply an entry after its commit, including the wait for earlier ones. */
-  readonly delayMs: number;
-  /** The state machine's throughput for requests submitted to this node, or 0 before the first request. */
-  readonly ownBytesPerMs: number;
-}

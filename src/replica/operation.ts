@@ -1,6 +1,6 @@
 /** The operations that clients request, and their outcomes. */
 
-import type { LogIndex } from '../raft/index.ts';
+import type { LogIndex, Refusal } from '../raft/index.ts';
 
 /** An operation that a client requests. */
 export type Operation<Command, Query> =
@@ -48,3 +48,30 @@ export type UnknownReason =
   | 'compacted'
   /** The command's session or cached result was evicted, because a session limit was exceeded. */
   | 'forgotten';
+
+/** The outcome of a membership change or leadership transfer. */
+export type ControlOutcome =
+  /** The membership change was committed, or the leadership transfer made this node step down. */
+  | { readonly kind: 'done' }
+  | { readonly kind: 'refused'; readonly refusal: Refusal }
+  /** The replica has stopped. The request may have taken effect, or still may. */
+  | { readonly kind: 'stopped' };
+
+/** Converts a rejection by the core to the outcome of an operation. */
+export function outcomeOf(refusal: Refusal): Outcome<never> {
+  switch (refusal.kind) {
+    case 'outcomeUnknown':
+      return { kind: 'unknown', reason: 'compacted' };
+    case 'overloaded':
+      return { kind: 'refused', reason: 'overloaded' };
+    case 'halted':
+      return { kind: 'refused', reason: 'stopped' };
+    case 'notLeader':
+    case 'transferring':
+    case 'superseded':
+    case 'leadershipLost':
+      return { kind: 'refused', reason: 'notLeader' };
+    default:
+      throw new Error(`the Raft core rejected a client operation: ${refusal.kind}`);
+  }
+}

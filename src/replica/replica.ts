@@ -1,121 +1,200 @@
+/**
+ * One node of a replicated state machine. It connects three parts:
+ *
+ *     Dispatcher         routes and retries the requests of this node's clients
+ *     ForwardedRequests  answers the commands that other nodes forward to this one
+ *     Driver             runs the Raft core for both, with the log store, the transport and the state machine
+ *
+ * The library and the store extend each part: see cluster/replica.
+ */
+
+import { stackOf } from '../common/message-of.ts';
 import type { SessionCommand } from '../machine/session-command.ts';
 import { statusWithHalt } from '../raft/explaining/status.ts';
-import {
-  defaultSettings,
-  type Effect,
-  type LogIndex,
-  type NodeId,
-  Raft,
-  type RaftStatus,
-} from '../raft/index.ts';
-import { type ControlOutcome, Controls } from './controls.ts';
-import { CoreRequests } from './core-requests.ts';
+import type { LogIndex, NodeId, RaftStatus } from '../raft/index.ts';
+import { Applier } from './applier.ts';
 import { Dispatcher } from './dispatcher.ts';
-import { Driver } from './driver.ts';
-import { Effects } from './effects.ts';
+import { Driver, type DriverListener } from './driver.ts';
 import { FollowerStall } from './follower-stall.ts';
 import { ForwardedRequests } from './forwarded-requests.ts';
-import type { MachineLoad } from './observer.ts';
-import type { Operation, Outcome } from './operation.ts';
-import { LoadShedder } from './overload/load-shedder.ts';
-import { PeerLinks, slowGraceMs } from './peer-links.ts';
-import { PendingCount } from './pending-count.ts';
+import { loadCore } from './load-core.ts';
+import type { ControlOutcome, Operation, Outcome, RefusedReason } from './operation.ts';
 import {
   defaultMaxOpenRequests,
   defaultTickMs,
   type ReplicaMessage,
   type ReplicaOptions,
-  validateOptions,
 } from './replica-options.ts';
-import { load, withFiles } from './restoring.ts';
-import { headStartTicks } from './ticks.ts';
-import type { LinkMeasures } from './transport.ts';
-import { trimAppend } from './trim-append.ts';
+import type { NewRequest } from './requests.ts';
+import type { ForwardRequest } from './transport.ts';
 
-/** During this many failed campaigns of one node, the others have had ample time to elect a leader without it. */
-const leaderlessCampaigns = 5;
+export interface ReplicaParts<Command, Query, Result> {
+  readonly driver: Driver<Command, Query, Result>;
+  readonly dispatcher: Dispatcher<Command, Query, Result>;
+  readonly forwarded: ForwardedRequests<Command, Query, Result>;
+}
 
-/**
- * One node of a replicated state machine. It owns a core, a state machine and their open requests,
- * and connects them to the store, the transport and the clock in its options.
- *
- * Each event is passed to the core at once. The effects are drained later, once for all events that
- * happened together (`Clock.defer`). A busy node therefore batches its writes and messages.
- */
-export class Replica<Command, Query, Result> {
+/** How long a follower may be cut off from its leader, beyond the response timeout, before it counts as stalled. */
+const stallGraceMs = 5000;
+
+export class Replica<
+  Command,
+  Query,
+  Result,
+  Parts extends ReplicaParts<Command, Query, Result> = ReplicaParts<Command, Query, Result>,
+> {
   readonly #options: ReplicaOptions<Command, Query, Result>;
-  readonly #core: Raft<SessionCommand<Command>>;
-  /** Gives the core its inputs, and drains its effects. */
-  readonly #driver: Driver<Command>;
-  readonly #effects: Effects<Command, Query, Result>;
-  readonly #links: PeerLinks<Command, Result>;
-  /** Membership changes and leadership transfers. */
-  readonly #controls: Controls<Command>;
-  /** Routes and retries the requests submitted to this node. */
-  readonly #dispatcher: Dispatcher<Command, Query, Result>;
-  /** Client requests queued for load shedding before they reach the dispatcher. */
-  readonly #shedder: LoadShedder<Command, Query, Result> | null;
-  /** Requests forwarded by other nodes. */
-  readonly #forwarded: ForwardedRequests<Command, Query, Result>;
+  protected readonly parts: Parts;
   readonly #stall = new FollowerStall();
-  /** The operations of this node's clients, without internal commands. */
-  readonly #pendingCount = new PendingCount();
-  #leaving: Promise<void> | null = null;
-  /** Ends the wait of a leaving node for its successor. */
-  #endSuccessorWait: (() => void) | null = null;
 
-  private constructor(
+  protected constructor(
     options: ReplicaOptions<Command, Query, Result>,
-    core: Raft<SessionCommand<Command>>,
+    createParts: (listener: DriverListener<Command, Result>) => Parts,
   ) {
-    const driver = new Driver<Command>(options, core, {
-      execute: (effect) => this.#execute(effect),
-      checkOwnership: () => options.store.checkOwnership?.(),
-      dueMs: () => Math.min(this.#forwarded.dueMs, this.#dispatcher.dueMs),
-      onTimer: () => this.#onTimer(),
+    this.#options = options;
+    this.parts = createParts({
+      onRoleChange: (leader) => this.handleRoleChange(leader),
+      onApplied: (entry, result) => this.parts.dispatcher.handleApplied(entry, result),
+      dueMs: () => Math.min(this.parts.forwarded.dueMs, this.parts.dispatcher.dueMs),
+      onTimer: () => {
+        this.parts.forwarded.expire(options.clock.now());
+        this.parts.dispatcher.tick(options.clock.now());
+      },
       stop: (reason) => this.stop(reason),
     });
-    const links = new PeerLinks(options, driver);
-    const controls = new Controls(driver);
-    const coreRequests = new CoreRequests(options, driver);
-    const dispatcher = new Dispatcher(options, driver, links, coreRequests);
-    const effects = new Effects(options, driver, links, coreRequests, controls, dispatcher);
-    this.#options = options;
-    this.#core = core;
-    this.#driver = driver;
-    this.#links = links;
-    this.#controls = controls;
-    this.#dispatcher = dispatcher;
-    this.#effects = effects;
-    this.#forwarded = new ForwardedRequests(options, links, coreRequests);
-    this.#shedder = options.shedsLoad ? new LoadShedder(options.clock, dispatcher, effects) : null;
-    driver.setTimer();
+    this.parts.driver.setTimer();
   }
 
   /** Loads the store and starts the node. Rejects when the store cannot be read. */
   static async start<Command, Query, Result>(
-    rawOptions: ReplicaOptions<Command, Query, Result>,
+    options: ReplicaOptions<Command, Query, Result>,
   ): Promise<Replica<Command, Query, Result>> {
-    const options = withFiles(validateOptions(rawOptions));
-    const { id, membership, seed, settings = defaultSettings } = options;
-    const coreOptions = { id, membership, seed, settings, ...(await load(options)) };
-    const core = Raft.create<SessionCommand<Command>>(coreOptions);
-    const ticks = options.isHeld?.(core.state)
-      ? 0
-      : headStartTicks(coreOptions.hardState, settings);
-    options.observer?.onLoaded?.(core.state, { options: coreOptions, headStartTicks: ticks });
-    for (let tick = 0; tick < ticks; tick++) core.step({ kind: 'tick' });
-    return new Replica(options, core);
+    const core = await loadCore(options);
+    return new Replica(options, (listener) => {
+      const applier = new Applier(options, (error) => driver.halt(stackOf(error), error));
+      const driver: Driver<Command, Query, Result> = new Driver(options, core, applier, listener);
+      const dispatcher = new Dispatcher(options, driver);
+      return { driver, dispatcher, forwarded: new ForwardedRequests(options, driver) };
+    });
+  }
+
+  /**
+   * Executes a client's operation, forwarding it to the leader if necessary. The promise never rejects.
+   * It settles at the deadline at the latest.
+   *
+   * @param bytes the size of the command, if the caller knows it; default: the result of `sizeOf`
+   * @param limitMs the limit up to which a `ClusterReplica` may extend `timeoutMs` on a slow link
+   */
+  submit(
+    operation: Operation<Command, Query>,
+    timeoutMs: number,
+    bytes: number = operation.kind === 'command' ? this.#options.sizeOf(operation.command) : 0,
+    limitMs: number = timeoutMs,
+  ): Promise<Outcome<Result>> {
+    const { clock, observer } = this.#options;
+    const startMs = clock.now();
+    return new Promise((resolve) => {
+      const settle = (outcome: Outcome<Result>): void => {
+        resolve(outcome); // resolve first, in case the observer throws
+        observer?.onAnswered?.(operation.kind, outcome, clock.now() - startMs);
+      };
+      const deadlineMs = startMs + timeoutMs;
+      const latestMs = startMs + Math.max(timeoutMs, limitMs);
+      if (this.parts.driver.stopReason !== null) settle({ kind: 'refused', reason: 'stopped' });
+      else this.admit({ operation, command: null, bytes, deadlineMs, latestMs, settle }, startMs);
+    });
+  }
+
+  protected admit(request: NewRequest<Command, Query, Result>, _startMs: number): void {
+    if (this.isFull) request.settle({ kind: 'refused', reason: 'overloaded' });
+    else this.parts.dispatcher.submit(request);
+  }
+
+  /** Handles a message from another node. Its fields must already be validated; see `parsePeerMessage`. */
+  receive(message: ReplicaMessage<Command, Result>): void {
+    if (this.parts.driver.stopReason !== null) return;
+    this.#options.observer?.onReceived?.(message);
+    if ('commitIndex' in message) this.#updateStall();
+    this.route(message);
+  }
+
+  protected route(message: ReplicaMessage<Command, Result>): void {
+    const { driver, dispatcher, forwarded } = this.parts;
+    const { id, clock } = this.#options;
+    switch (message.kind) {
+      case 'forwardRequest':
+        return forwarded.receive(message, clock.now(), this.leader === id, this.refusalOf(message));
+      case 'forwardResponse':
+        dispatcher.receiveResponse(message);
+        return driver.setTimer();
+      case 'forwardQuestion':
+        return; // only a `ClusterReplica` sends and answers these
+      default:
+        return driver.step({ kind: 'receive', message });
+    }
+  }
+
+  /** Why a forwarded command must be rejected, or null if it need not be. */
+  protected refusalOf(_request: ForwardRequest<SessionCommand<Command>>): RefusedReason | null {
+    return this.isFull ? 'overloaded' : null;
+  }
+
+  protected handleRoleChange(leader: NodeId | null): void {
+    const { dispatcher } = this.parts;
+    if (leader !== dispatcher.leader) dispatcher.setLeader(leader);
+  }
+
+  /** Called by the transport when messages to a peer may have been lost, typically once it is reachable again. */
+  notePeerLost(peer: NodeId): void {
+    const { driver, dispatcher } = this.parts;
+    driver.step({ kind: 'peerUnreachable', peer });
+    if (driver.stopReason === null) dispatcher.retry(peer);
+  }
+
+  /** Changes the voters and learners. Only the leader accepts this. */
+  changeMembership(
+    voters: readonly NodeId[],
+    learners: readonly NodeId[] = [],
+  ): Promise<ControlOutcome> {
+    return this.parts.driver.control((requestId) => ({
+      kind: 'changeMembership',
+      requestId,
+      voters,
+      learners,
+    }));
+  }
+
+  /** Transfers leadership to `target`, or to the best voter. Only the leader accepts this. */
+  transferLeadership(target: NodeId | null = null): Promise<ControlOutcome> {
+    return this.parts.driver.control((requestId) => ({
+      kind: 'transferLeadership',
+      requestId,
+      target,
+    }));
+  }
+
+  /** Stops the node. Open requests end as `refused` or `unknown`. */
+  stop(reason = 'a stop was requested'): void {
+    const { driver, dispatcher, forwarded } = this.parts;
+    if (driver.stopReason !== null) return;
+    driver.stop(reason);
+    this.#options.transport.stop?.();
+    dispatcher.stop();
+    forwarded.stop();
   }
 
   /** The leader as far as this node knows, or null. */
   get leader(): NodeId | null {
-    return this.#dispatcher.leader;
+    return this.parts.dispatcher.leader;
   }
 
-  /** Whether this node has failed to find a leader for several election timeouts. */
-  get isLeaderless(): boolean {
-    return this.#core.state.timers.campaigns > leaderlessCampaigns;
+  /** The number of pending requests, including those forwarded by other nodes. */
+  get openRequests(): number {
+    return this.parts.dispatcher.size + this.parts.forwarded.size;
+  }
+
+  protected get isFull(): boolean {
+    return this.openRequests >= (this.#options.maxOpenRequests ?? defaultMaxOpenRequests);
   }
 
   /**
@@ -124,42 +203,25 @@ export class Replica<Command, Query, Result> {
    * Comparing with the leader's commit index would not suffice, because a new or deposed leader's may be too low.
    */
   get hasCaughtUp(): boolean {
-    return this.#core.state.appliedIndex >= this.#dispatcher.firstSessionIndex;
+    return this.parts.driver.view.appliedIndex >= this.parts.dispatcher.firstSessionIndex;
   }
 
-  /**
-   * Whether this follower has been unable to reach its leader, or to get committed entries from it, for several
-   * seconds. A slow transfer counts as progress.
-   */
+  /** Whether this follower has been unable to reach its leader, or to get committed entries from it, for several seconds. */
   get isStalled(): boolean {
     const sinceMs = this.#updateStall();
-    if (sinceMs === null) return false;
-    const waitedMs = this.#options.clock.now() - Math.max(sinceMs, this.#links.lastSlowTransferMs);
-    return waitedMs >= slowGraceMs + this.#links.responseTimeoutMs(this.leader);
+    return sinceMs !== null && this.isStalledSince(sinceMs);
+  }
+
+  protected isStalledSince(sinceMs: number): boolean {
+    return this.#options.clock.now() - sinceMs >= stallGraceMs + this.responseTimeoutMs();
   }
 
   #updateStall(): number | null {
     const { id, clock } = this.#options;
+    const { driver } = this.parts;
     const { leader } = this;
     if (leader === null || leader === id) return null;
-    return this.#stall.update(this.#core.state, this.#links.reaches(leader), clock.now());
-  }
-
-  /** The number of pending requests, including those forwarded by other nodes. */
-  get openRequests(): number {
-    return this.#dispatcher.size + this.#forwarded.size + (this.#shedder?.size ?? 0);
-  }
-
-  #isFullFor(request: Operation<Command, Query> | SessionCommand<Command>): boolean {
-    const { maxOpenRequests = defaultMaxOpenRequests, isInternal } = this.#options;
-    if (this.openRequests < maxOpenRequests) return false;
-    if (isInternal === undefined || request.kind === 'query') return true;
-    return request.kind === 'command' && !isInternal(request.command);
-  }
-
-  /** The measurements of the link with a node, if the transport has any. */
-  measures(node: NodeId): LinkMeasures | null {
-    return this.#links.measures(node);
+    return this.#stall.update(driver.view, driver.reaches(leader), clock.now());
   }
 
   /**
@@ -167,204 +229,19 @@ export class Replica<Command, Query, Result> {
    * omitted, a follower that knows its leader uses the link to the leader, and any other node uses its slowest link.
    */
   responseTimeoutMs(node: NodeId | null = this.leader): number {
-    return this.#links.responseTimeoutMs(node);
-  }
-
-  /** Until this time, requests may exceed their timeout, because large messages are being transferred slowly. */
-  get slowUntilMs(): number {
-    return this.#dispatcher.slowUntilMs;
+    return this.parts.driver.responseTimeoutMs(node);
   }
 
   /** Returns a point-in-time summary of this node's state. */
   status(): RaftStatus {
-    return statusWithHalt(this.#driver.stopReason, this.#core.status());
+    const { stopReason, core } = this.parts.driver;
+    return statusWithHalt(stopReason, core.status());
   }
 
   /** Describes what this node is waiting for. Given an index, it explains why that entry is not committed yet. */
   explain(index?: LogIndex): string {
-    const { stopReason } = this.#driver;
+    const { stopReason, core } = this.parts.driver;
     if (stopReason !== null) return `${this.#options.id} has stopped: ${stopReason}`;
-    return this.#core.explain(index, this.#options.tickMs ?? defaultTickMs);
-  }
-
-  /**
-   * Executes a client's operation, forwarding it to the leader if necessary. The promise never rejects.
-   * It settles at the deadline at the latest.
-   *
-   * @param bytes the size of the command, if the caller knows it; default: the result of `sizeOf`
-   * @param limitMs the limit up to which slow transfers of large messages may extend `timeoutMs`; default: no extension
-   */
-  submit(
-    operation: Operation<Command, Query>,
-    timeoutMs: number,
-    bytes: number = operation.kind === 'command' ? this.#options.sizeOf(operation.command) : 0,
-    limitMs: number = timeoutMs,
-  ): Promise<Outcome<Result>> {
-    const { clock, observer, isInternal } = this.#options;
-    const startMs = clock.now();
-    const isExempt = operation.kind === 'command' && isInternal?.(operation.command);
-    if (!isExempt) this.#pendingCount.begin();
-    return new Promise((resolve) => {
-      const settle = (outcome: Outcome<Result>): void => {
-        resolve(outcome); // resolve first, in case the observer throws
-        if (!isExempt) this.#pendingCount.end();
-        observer?.onAnswered?.(operation.kind, outcome, clock.now() - startMs);
-      };
-      if (this.#driver.isStopped || (this.#leaving !== null && !isExempt))
-        return settle({ kind: 'refused', reason: 'stopped' });
-      if (this.#isFullFor(operation)) return settle({ kind: 'refused', reason: 'overloaded' });
-      const [deadlineMs, latestMs] = [startMs + timeoutMs, startMs + Math.max(timeoutMs, limitMs)];
-      const request = { operation, command: null, bytes, deadlineMs, latestMs, settle };
-      if (this.#shedder === null || isExempt) this.#dispatcher.submit(request);
-      else this.#shedder.submit(request, startMs);
-    });
-  }
-
-  /** Changes the voters and learners. Only the leader accepts this. */
-  changeMembership(
-    voters: readonly NodeId[],
-    learners: readonly NodeId[] = [],
-  ): Promise<ControlOutcome> {
-    return this.#controls.changeMembership(voters, learners);
-  }
-
-  /** Transfers leadership to `target`, or to the best voter. Only the leader accepts this. */
-  transferLeadership(target: NodeId | null = null): Promise<ControlOutcome> {
-    return this.#controls.transferLeadership(target);
-  }
-
-  /**
-   * Requests a snapshot. It is taken as soon as at least one entry has been applied since the previous snapshot.
-   *
-   * @param isUrgent whether to take it even while the previous snapshot is being sent to a follower
-   */
-  snapshotSoon(isUrgent = false): void {
-    this.#driver.step({ kind: 'snapshotWanted', isUrgent });
-  }
-
-  /** On a leader, makes a follower catch up from the latest snapshot instead of from log entries. */
-  preferSnapshot(peer: NodeId): void {
-    this.#driver.step({ kind: 'snapshotPreferred', peer });
-  }
-
-  /** The size of the entries in the log that the machine has not applied yet, in bytes. */
-  get unappliedBytes(): number {
-    const { log, applyingIndex } = this.#core.state;
-    const waiting = log.entries.slice(Math.max(0, applyingIndex - log.baseIndex));
-    return waiting.reduce((sum, { bytes }) => sum + bytes, this.#effects.applyingBytes);
-  }
-
-  /** The state machine's current apply delay and throughput, for callers that apply backpressure. */
-  get machineLoad(): MachineLoad {
-    return this.#effects.machineLoad;
-  }
-
-  /** Stops the node gracefully: calls `prepareToLeave`, and then `stop`. */
-  async leave(): Promise<void> {
-    await this.prepareToLeave();
-    this.stop();
-  }
-
-  /**
-   * Refuses new operations as `stopped`, and waits for the pending ones. A leader then tries to transfer leadership,
-   * waits for its successor, and finishes the commands that other nodes have forwarded to it. `stop` ends the wait.
-   */
-  prepareToLeave(): Promise<void> {
-    this.#leaving ??= this.#pendingCount.whenZero().then(async () => {
-      if (this.leader === this.#options.id) await this.#resign();
-      await this.#forwarded.drain();
-    });
-    return this.#leaving;
-  }
-
-  /** Transfers leadership. The transfer only starts an election, so this node stays to vote until there is a winner. */
-  async #resign(): Promise<void> {
-    await this.transferLeadership();
-    if (this.leader !== null || this.#driver.isStopped) return;
-    const timeoutMs = 2 * this.#links.responseTimeoutMs(null);
-    const cancel = this.#options.clock.after(timeoutMs, () => this.#endSuccessorWait?.());
-    await new Promise<void>((resolve) => {
-      this.#endSuccessorWait = resolve;
-    });
-    cancel();
-  }
-
-  /** Handles a message from another node. Its fields must already be validated; see `parsePeerMessage`. */
-  receive(message: ReplicaMessage<Command, Result>): void {
-    if (this.#driver.isStopped) return;
-    const { id, clock, observer, hasRoomFor = () => true } = this.#options;
-    observer?.onReceived?.(message);
-    const { kind } = message;
-    if (kind === 'appendRequest' || kind === 'heartbeatRequest' || kind === 'commitHint') {
-      this.#effects.recordLeaderCommit(message.commitIndex);
-      this.#updateStall();
-    }
-    switch (message.kind) {
-      case 'forwardRequest': {
-        const isFull = !hasRoomFor(message) || this.#isFullFor(message.command);
-        return this.#forwarded.receive(message, clock.now(), this.leader === id, isFull);
-      }
-      case 'snapshotRequest':
-        return hasRoomFor(message) ? this.#driver.step({ kind: 'receive', message }) : undefined;
-      case 'forwardQuestion':
-        return this.#forwarded.receiveStatusPoll(message, clock.now());
-      case 'forwardResponse':
-        this.#dispatcher.receiveResponse(message);
-        return this.#driver.setTimer();
-      case 'appendRequest': {
-        const { maxUnappliedBytes = Number.POSITIVE_INFINITY } = this.#options;
-        const isBusy = this.#effects.applyingBytes > maxUnappliedBytes;
-        const fits = (part: typeof message): boolean => !isBusy && hasRoomFor(part);
-        return this.#driver.step({
-          kind: 'receive',
-          message: trimAppend(message, fits, this.#core.state),
-        });
-      }
-      default:
-        return this.#driver.step({ kind: 'receive', message });
-    }
-  }
-
-  /** Called by the transport when messages to a peer may have been lost, typically once it is reachable again. */
-  notePeerLost(peer: NodeId): void {
-    this.#driver.step({ kind: 'peerUnreachable', peer });
-    if (!this.#driver.isStopped) this.#dispatcher.retry(peer);
-  }
-
-  /** Called by the transport while a large message to or from a peer is in transit and making progress. */
-  notePeerAlive(peer: NodeId): void {
-    this.notePeerMeasured(peer);
-    this.#driver.step({ kind: 'peerAlive', peer });
-    this.#links.recordSlowTransfer();
-    this.#dispatcher.recordSlowTransfer(peer);
-  }
-
-  /** Called by the transport when `measures` may have new values for a peer. */
-  notePeerMeasured(peer: NodeId): void {
-    this.#links.updateMeasures(peer);
-  }
-
-  /** Stops the node. Open requests end as `refused` or `unknown`. */
-  stop(reason = 'a stop was requested'): void {
-    if (this.#driver.isStopped) return;
-    this.#driver.stop(reason);
-    this.#options.transport.stop?.();
-    this.#dispatcher.stop();
-    this.#shedder?.stop();
-    this.#forwarded.stop();
-    this.#endSuccessorWait?.();
-    this.#controls.stop();
-    this.#effects.stop();
-  }
-
-  #execute(effect: Effect<SessionCommand<Command>>): void {
-    this.#effects.execute(effect);
-    if (effect.kind === 'roleChange' && effect.leader !== null) this.#endSuccessorWait?.();
-  }
-
-  #onTimer(): void {
-    const { clock } = this.#options;
-    this.#forwarded.expire(clock.now());
-    this.#dispatcher.tick(clock.now());
+    return core.explain(index, this.#options.tickMs ?? defaultTickMs);
   }
 }

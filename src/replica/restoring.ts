@@ -1,32 +1,25 @@
 /** Restores a state machine from a snapshot, in chunks if both the store and the machine support that. */
 
 import type { StateMachine } from '../machine/machine.ts';
-import type { LogStore, StoredLog } from '../persistence/log-store.ts';
+import type { LogStore, OpenSnapshot, StoredLog } from '../persistence/log-store.ts';
 import type { LogIndex } from '../raft/index.ts';
-import { type RestorableSnapshot, StoreWithFiles } from './log-store-with-files.ts';
 import type { Observer } from './observer.ts';
 
 /** The number of bytes to restore before yielding to the event loop. */
 const partBytes = 1024 * 1024;
 
-type Machine = Pick<
-  StateMachine<never, never, unknown, Uint8Array>,
-  'restore' | 'restoreParts' | 'files'
->;
+type Machine = Pick<StateMachine<never, never, unknown, Uint8Array>, 'restore' | 'restoreParts'>;
+
+/** A stored snapshot, which may refer to state machine files. */
+export interface RestorableSnapshot extends OpenSnapshot {
+  /** Makes the state machine open the snapshot's files. Call it before restoring the snapshot's non-file state. */
+  openFiles?(): Promise<void>;
+}
 
 interface LoadOptions<Command> {
   readonly store: LogStore<Command>;
   readonly machine: Machine;
   readonly observer?: Observer;
-}
-
-/** Wraps the store in a `StoreWithFiles` if the machine keeps state in files. */
-export function withFiles<Command, Options extends LoadOptions<Command>>(
-  options: Options,
-): Options {
-  const { store, machine } = options;
-  const { files } = machine;
-  return files === undefined ? options : { ...options, store: new StoreWithFiles(store, files) };
 }
 
 /** Loads the log store, restores the state machine from its snapshot, and returns the persisted Raft state. */

@@ -21,7 +21,6 @@ export class Ticks {
   readonly #clock: Clock;
   readonly #tickMs: number;
   readonly #onTimer: () => void;
-  readonly #isHeld: (core: RaftView) => boolean;
   readonly #startMs: number;
   /** The number of ticks delivered or skipped since startup. */
   #elapsedTicks = 0;
@@ -30,12 +29,10 @@ export class Ticks {
   #suspendedMs: number;
   #cancelTimer: Cancel = () => {};
 
-  /** @param isHeld while it returns true, ticks are discarded instead of being delivered to the core */
-  constructor(clock: Clock, tickMs: number, onTimer: () => void, isHeld = (_: RaftView) => false) {
+  constructor(clock: Clock, tickMs: number, onTimer: () => void) {
     this.#clock = clock;
     this.#tickMs = tickMs;
     this.#onTimer = onTimer;
-    this.#isHeld = isHeld;
     this.#startMs = clock.now();
     this.#suspendedMs = clock.suspendedMs?.() ?? 0;
   }
@@ -70,7 +67,7 @@ export class Ticks {
     const count = last - this.#elapsedTicks;
     this.#elapsedTicks = now;
     this.#dueTick = Number.POSITIVE_INFINITY;
-    return this.#isHeld(core) ? [] : ticks(count, core, lateTicks);
+    return ticks(count, core, lateTicks);
   }
 
   /** Returns the ticks that elapsed while the timer was waiting. The core must receive them before any other input. */
@@ -82,7 +79,7 @@ export class Ticks {
     const count = now - this.#elapsedTicks;
     if (count <= 0) return noTicks;
     this.#elapsedTicks = now;
-    return this.#isHeld(core) ? noTicks : ticks(count, core, 0);
+    return ticks(count, core, 0);
   }
 
   /** Adds the ticks missed while the host was suspended, because a leader's lease expires in real time. */

@@ -53,8 +53,7 @@ async function startDiverging(
   return { cluster, reported };
 }
 
-const haltReasonOf = (node: SumNode | undefined): string | null =>
-  node?.status().haltReason ?? null;
+const stackOf = (node: SumNode | undefined): string | null => node?.status().haltReason ?? null;
 
 test('nodes with equal states report no divergence, and the log of an idle cluster does not grow', async () => {
   const { cluster, reported } = await startDiverging({}, { machineVersion: 1 });
@@ -69,10 +68,10 @@ test('a node whose state differs from a majority stops, and says what differs', 
   const { cluster, reported } = await startDiverging({ b: () => 1 }, { machineVersion: 1 });
   const [a, b, c] = cluster.nodes;
   assert.match(
-    haltReasonOf(b) ?? '',
+    stackOf(b) ?? '',
     /^the machines have diverged .* at index \d+ of the log: the values or results of b differ .*replace the node/,
   );
-  assert.deepEqual([haltReasonOf(a), haltReasonOf(c)], [null, null]);
+  assert.deepEqual([stackOf(a), stackOf(c)], [null, null]);
   assert.equal(await advanceUntilSettled(cluster.clock, a?.query('sum') ?? Promise.reject()), 6);
   for (const id of ['a', 'c']) {
     const [divergence, ...more] = reported[id] ?? [];
@@ -85,7 +84,7 @@ test('a node whose state differs from a majority stops, and says what differs', 
 test('without machineVersion, a node whose state differs but whose results do not is reported to all observers, and keeps running', async () => {
   const { cluster, reported } = await startDiverging({ b: () => 1 });
   for (const node of cluster.nodes) {
-    assert.equal(haltReasonOf(node), null);
+    assert.equal(stackOf(node), null);
     assert.deepEqual(
       reported[node.id]?.map(({ nodes }) => nodes),
       [['b']],
@@ -101,7 +100,7 @@ test('if no majority has the same state, all nodes report the divergence and non
     { machineVersion: 1 },
   );
   for (const node of cluster.nodes) {
-    assert.equal(haltReasonOf(node), null);
+    assert.equal(stackOf(node), null);
     const [divergence] = reported[node.id] ?? [];
     assert.deepEqual([...(divergence?.nodes ?? [])].sort(), ['a', 'b', 'c']);
     assert.equal(divergence?.majority, null);
@@ -112,7 +111,7 @@ test('if no majority has the same state, all nodes report the divergence and non
 test('states are not compared with compareStates: false', async () => {
   const { cluster, reported } = await startDiverging({ b: () => 1 }, { compareStates: false });
   assert.deepEqual(reported, { a: [], b: [], c: [] });
-  assert.equal(haltReasonOf(cluster.nodes[1]), null);
+  assert.equal(stackOf(cluster.nodes[1]), null);
 });
 
 /** Starts one node, lets it record a state hash, and restarts it with a machine that behaves differently. */
@@ -145,12 +144,12 @@ async function restartWithChangedMachine(version: Partial<SumOptions>): Promise<
 
 test('a node halts on log replay if its state machine changed without a new machineVersion', async () => {
   const { node } = await restartWithChangedMachine({ machineVersion: 1 });
-  assert.match(haltReasonOf(node) ?? '', /of a differ .*needs a higher machineVersion/);
+  assert.match(stackOf(node) ?? '', /of a differ .*needs a higher machineVersion/);
 });
 
 test('a node without machineVersion keeps running if a change of its state machine affects no result, and reports it', async () => {
   const { node, reported } = await restartWithChangedMachine({});
-  assert.equal(haltReasonOf(node), null);
+  assert.equal(stackOf(node), null);
   assert.deepEqual(
     reported.map(({ nodes }) => nodes),
     [['a']],

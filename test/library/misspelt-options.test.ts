@@ -8,7 +8,6 @@ import { jsonFormat, LocalNetwork, startNode, TcpNetwork } from '../../src/libra
 import { MaelstromNode } from '../../src/maelstrom/index.ts';
 import { Registry, serveMetrics } from '../../src/observe/metrics/index.ts';
 import { FileStore } from '../../src/persistence/index.ts';
-import { Replica } from '../../src/replica/index.ts';
 import { connect } from '../../src/store/client/index.ts';
 import { advanceUntilSettled, Sum, type SumNode } from './cluster.ts';
 
@@ -146,7 +145,6 @@ test('public APIs other than startNode also report misspelt options', async () =
   ];
   for (const [make, message] of syncCases) assert.throws(make, { name: 'TypeError', message });
   const asyncCases: readonly [promise: Promise<unknown>, message: RegExp][] = [
-    [Replica.start({ sede: 1 } as never), /Replica.start: unknown option sede: did you mean seed/],
     [
       simulate({ seed: 1, plan: { node: 3 } } as never),
       /plan: unknown option node: did you mean nodes/,

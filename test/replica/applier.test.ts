@@ -2,6 +2,7 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { SlicedApplier } from '../../src/cluster/replica/sliced-applier.ts';
 import { VirtualClock } from '../../src/lab/model/time/virtual-clock.ts';
 import { EncodedSnapshots } from '../../src/machine/encoded-snapshots.ts';
 import { KeyValueMachine } from '../../src/machine/key-value.ts';
@@ -16,7 +17,6 @@ import {
   membershipOf,
   type SnapshotMeta,
 } from '../../src/raft/index.ts';
-import { Applier } from '../../src/replica/applier.ts';
 
 function metaAt(index: number): SnapshotMeta {
   const membership = { index: asLogIndex(0), membership: membershipOf([asNodeId('n1')]) };
@@ -30,7 +30,7 @@ function withKeys(
 ): {
   readonly clock: VirtualClock;
   readonly machine: KeyValueMachine;
-  readonly applier: Applier<never, never, never>;
+  readonly applier: SlicedApplier<never, never, never>;
   readonly saved: { readonly meta: SnapshotMeta; readonly data: Uint8Array }[];
 } {
   const machine = new KeyValueMachine();
@@ -44,7 +44,7 @@ function withKeys(
   };
   const clock = new VirtualClock();
   const encoded = new EncodedSnapshots(machine, keyValueSnapshotFormat);
-  const applier = new Applier({ machine: encoded, store, clock, wantsSnapshot }, (error) =>
+  const applier = new SlicedApplier({ machine: encoded, store, clock, wantsSnapshot }, (error) =>
     assert.fail(String(error)),
   );
   return { clock, machine, applier: applier as never, saved };
@@ -110,7 +110,7 @@ test('a long-running command yields to the event loop, and later commands wait f
     restore: () => {},
   };
   const clock = new VirtualClock();
-  const applier = new Applier({ machine, store: new MemoryStore<string>(), clock }, (error) =>
+  const applier = new SlicedApplier({ machine, store: new MemoryStore<string>(), clock }, (error) =>
     assert.fail(String(error)),
   );
   const entries = ['a', 'long', 'b', 'c'].map((command, at) => {
@@ -154,7 +154,7 @@ test('Applier reports a snapshot read error only after the work queued before th
   const openSnapshot = () => Promise.reject(new Error('EIO'));
   const clock = new VirtualClock();
   const failures: unknown[] = [];
-  const applier = new Applier(
+  const applier = new SlicedApplier(
     { machine, store: Object.assign(store, { openSnapshot }), clock },
     (error) => failures.push(error),
   );
@@ -194,7 +194,9 @@ for (const ending of ['restore', 'stop'] as const) {
     store.readSnapshot = (_index, _offset, _maxBytes, done) =>
       done({ data: new Uint8Array(0), isLast: true });
     const clock = new VirtualClock();
-    const applier = new Applier({ machine, store, clock }, (error) => assert.fail(String(error)));
+    const applier = new SlicedApplier({ machine, store, clock }, (error) =>
+      assert.fail(String(error)),
+    );
     applier.takeSnapshot(metaAt(7), () => {});
     if (ending === 'stop') applier.stop();
     else applier.restore(metaAt(9), () => {});

@@ -2,6 +2,7 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { ClusterReplica } from '../../src/cluster/replica/cluster-replica.ts';
 import {
   asNodeId,
   createRandom,
@@ -10,7 +11,7 @@ import {
   nextFraction,
   nextInteger,
 } from '../../src/raft/index.ts';
-import { type Outcome, Replica } from '../../src/replica/index.ts';
+import type { Outcome } from '../../src/replica/index.ts';
 import {
   add,
   followersOf,
@@ -245,7 +246,7 @@ test('a restarted node opens a new session and receives no results from its old 
   const machine = new Sum();
   const store = stores.get(follower.id);
   assert.ok(store !== undefined);
-  const replica = await Replica.start<number, 'sum', number>({
+  const replica = await ClusterReplica.start<number, 'sum', number>({
     id: asNodeId(follower.id),
     membership: membershipOf(cluster.members.map(({ id }) => asNodeId(id))),
     seed: 77,

@@ -1,6 +1,7 @@
 /** Replicas on virtual time, with a network whose losses the test controls. */
 
 import assert from 'node:assert/strict';
+import { ClusterReplica } from '../../src/cluster/replica/cluster-replica.ts';
 import { NodeClock } from '../../src/lab/model/time/node-clock.ts';
 import { VirtualClock } from '../../src/lab/model/time/virtual-clock.ts';
 import type { SessionCommand } from '../../src/machine/session-command.ts';
@@ -8,13 +9,7 @@ import { type SessionLimits, SessionMachine } from '../../src/machine/sessions.t
 import type { LogStore } from '../../src/persistence/log-store.ts';
 import { MemoryStore } from '../../src/persistence/memory.ts';
 import { asNodeId, defaultSettings, membershipOf, type Settings } from '../../src/raft/index.ts';
-import {
-  type Observer,
-  type Operation,
-  type Outcome,
-  Replica,
-  type ReplicaMessage,
-} from '../../src/replica/index.ts';
+import type { Observer, Operation, Outcome, ReplicaMessage } from '../../src/replica/index.ts';
 
 /** A state machine that adds numbers, and returns the total for every command and query. The command 666 throws. */
 export class Sum {
@@ -39,7 +34,7 @@ export class Sum {
   }
 }
 
-export type SumReplica = Replica<number, 'sum', number>;
+export type SumReplica = ClusterReplica<number, 'sum', number>;
 export type SumMessage = ReplicaMessage<number, number>;
 export type SumStore = LogStore<SessionCommand<number>>;
 /** An in-memory log store for a `Sum` replica. */
@@ -106,7 +101,7 @@ export async function start(
   for (const [position, id] of ids.entries()) {
     const machine = options.machine?.() ?? new Sum();
     const nodeClock = new NodeClock({ clock, rate: 1, deferMs: 0 });
-    const replica = await Replica.start<number, 'sum', number>({
+    const replica = await ClusterReplica.start<number, 'sum', number>({
       id: asNodeId(id),
       membership: membershipOf(ids.slice(0, options.voters).map(asNodeId)),
       seed: position,

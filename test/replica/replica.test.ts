@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { defaultSettings, type Refusal } from '../../src/raft/index.ts';
-import { outcomeOf } from '../../src/replica/core-requests.ts';
 import type { Operation, Outcome } from '../../src/replica/index.ts';
+import { outcomeOf } from '../../src/replica/operation.ts';
 import {
   add,
   isolate,

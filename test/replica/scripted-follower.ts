@@ -1,15 +1,15 @@
 /** A replica without real peers. It follows a leader whose messages the test chooses. */
 
 import assert from 'node:assert/strict';
+import { ClusterReplica } from '../../src/cluster/replica/cluster-replica.ts';
 import { VirtualClock } from '../../src/lab/model/time/virtual-clock.ts';
 import type { SessionCommand, SessionResult } from '../../src/machine/session-command.ts';
 import { asLogIndex, asNodeId, asTerm, membershipOf } from '../../src/raft/index.ts';
-import {
-  type ForwardQuestion,
-  type ForwardRequest,
-  type Operation,
-  type Outcome,
-  Replica,
+import type {
+  ForwardQuestion,
+  ForwardRequest,
+  Operation,
+  Outcome,
 } from '../../src/replica/index.ts';
 import { Sum, SumMemoryStore, type SumReplica, watch, withSessions } from './replica-cluster.ts';
 
@@ -39,7 +39,7 @@ export class ScriptedFollower {
     commandBytes = 8,
   ): Promise<ScriptedFollower> {
     const follower = new ScriptedFollower(clock);
-    const replica = await Replica.start<number, 'sum', number>({
+    const replica = await ClusterReplica.start<number, 'sum', number>({
       id: self,
       membership: membershipOf(['n1', 'n2', 'n3'].map(asNodeId)),
       seed,

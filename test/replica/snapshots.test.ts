@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { ClusterReplica } from '../../src/cluster/replica/cluster-replica.ts';
 import { VirtualClock } from '../../src/lab/model/time/virtual-clock.ts';
 import { asNodeId, defaultSettings, membershipOf } from '../../src/raft/index.ts';
-import { Replica } from '../../src/replica/index.ts';
 import {
   add,
   followersOf,
@@ -117,7 +117,7 @@ test('a replica restarts from the snapshot and log in its store', async () => {
 
   const machine = new Sum();
   const clock = new VirtualClock();
-  await Replica.start<number, 'sum', number>({
+  await ClusterReplica.start<number, 'sum', number>({
     id: asNodeId(member.id),
     membership: membershipOf([asNodeId(member.id)]),
     seed: 99,

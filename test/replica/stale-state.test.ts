@@ -5,17 +5,13 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { ClusterReplica } from '../../src/cluster/replica/cluster-replica.ts';
 import { VirtualClock } from '../../src/lab/model/time/virtual-clock.ts';
 import type { SessionResult } from '../../src/machine/session-command.ts';
 import { MemoryStore } from '../../src/persistence/memory.ts';
 import { asLogIndex, asNodeId, asTerm, membershipOf } from '../../src/raft/index.ts';
 import { Applier } from '../../src/replica/applier.ts';
-import {
-  type ForwardRequest,
-  type ForwardResponse,
-  type Outcome,
-  Replica,
-} from '../../src/replica/index.ts';
+import type { ForwardRequest, ForwardResponse, Outcome } from '../../src/replica/index.ts';
 import {
   add,
   followersOf,
@@ -335,7 +331,7 @@ test('the first election timeout is shortened in a new cluster, but not after a 
   const store = new SumMemoryStore();
   for (const seed of [1, 2]) {
     const clock = new VirtualClock();
-    const replica = await Replica.start<number, 'sum', number>({
+    const replica = await ClusterReplica.start<number, 'sum', number>({
       id: asNodeId('n1'),
       membership: membershipOf([asNodeId('n1')]),
       seed,

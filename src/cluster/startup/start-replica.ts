@@ -14,12 +14,12 @@ import { asNodeId, membershipOf } from '../../raft/index.ts';
 import {
   joinObservers,
   type PeerMessage,
-  Replica,
-  type ReplicaOptions,
   type SessionCommand,
   type SessionResult,
 } from '../../replica/index.ts';
 import type { Guard } from '../identity/index.ts';
+import { ClusterReplica } from '../replica/cluster-replica.ts';
+import type { ClusterReplicaOptions } from '../replica/options.ts';
 import { type Connection, type ConnectOptions, connect } from '../transport/connect.ts';
 
 /** A replica's connection to its peers. */
@@ -30,7 +30,7 @@ export type ReplicaConnection<Command, Result> = Connection<
 
 export interface StartOptions<Command, Query, Result>
   extends Omit<
-    ReplicaOptions<Command, Query, Result>,
+    ClusterReplicaOptions<Command, Query, Result>,
     'id' | 'membership' | 'transport' | 'isHeld'
   > {
   readonly node: string;
@@ -55,7 +55,7 @@ export interface StartOptions<Command, Query, Result>
 /** @throws any startup error from the log store, the identity guard or the network */
 export async function startReplica<Command, Query, Result>(
   options: StartOptions<Command, Query, Result>,
-): Promise<Replica<Command, Query, Result>> {
+): Promise<ClusterReplica<Command, Query, Result>> {
   const {
     node,
     first,
@@ -68,7 +68,7 @@ export async function startReplica<Command, Query, Result>(
     ...rest
   } = options;
   const { store, clock, seed, observer = {} } = rest;
-  let replica: Replica<Command, Query, Result> | null = null;
+  let replica: ClusterReplica<Command, Query, Result> | null = null;
   let connection: ReplicaConnection<Command, Result> | null = null;
   const join = async (log: StoredLog<unknown>): Promise<void> => {
     await guard?.load(log);
@@ -88,7 +88,7 @@ export async function startReplica<Command, Query, Result>(
     });
     onConnected?.(connection);
   };
-  replica = await Replica.start<Command, Query, Result>({
+  replica = await ClusterReplica.start<Command, Query, Result>({
     ...rest,
     ...(guard && { isHeld: guard.isHeld }),
     id: asNodeId(node),

@@ -1,13 +1,9 @@
 /** Executes membership changes and leadership transfers on the leader. */
 
 import { hasWorkingMajority, isResponsive } from '../../cluster/identity/index.ts';
+import type { ClusterReplica } from '../../cluster/replica/cluster-replica.ts';
 import { asNodeId, type NodeId, type RaftStatus } from '../../raft/index.ts';
-import {
-  type Clock,
-  type ControlOutcome,
-  defaultTickMs,
-  type Replica,
-} from '../../replica/index.ts';
+import { type Clock, type ControlOutcome, defaultTickMs } from '../../replica/index.ts';
 import { type Failure, failed, rejectionMessages, unknownOutcomeMessages } from '../errors.ts';
 import { timeLimits } from '../node/time-limits.ts';
 import type { ControlRequest } from './control-request.ts';
@@ -20,7 +16,7 @@ const leadershipLostMessage = 'leadership was lost before the change completed';
 export interface LeaderControlsOptions {
   readonly id: string;
   readonly replica: Pick<
-    Replica<never, never, never>,
+    ClusterReplica<never, never, never>,
     'status' | 'measures' | 'responseTimeoutMs' | 'transferLeadership'
   >;
   readonly changeMembership: (

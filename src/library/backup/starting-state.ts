@@ -6,6 +6,7 @@
  * the current term, so such an entry identifies an interrupted restore.
  */
 
+import { StoreWithFiles } from '../../cluster/replica/log-store-with-files.ts';
 import { awaitCallback } from '../../common/await-callback.ts';
 import { messageOf } from '../../common/message-of.ts';
 import { restoreAssembler } from '../../machine/snapshot-parts.ts';
@@ -20,7 +21,6 @@ import {
   type RaftView,
 } from '../../raft/index.ts';
 import type { PeerMessage } from '../../replica/index.ts';
-import { StoreWithFiles } from '../../replica/log-store-with-files.ts';
 import type { Host } from '../host.ts';
 import { type LoggedCommand, withSessions } from '../machine/logged-command.ts';
 import type { RegistryMachine } from '../machine/registry-machine.ts';

@@ -9,6 +9,8 @@
 import { createHash } from 'node:crypto';
 import { join, resolve, sep } from 'node:path';
 import { examineState } from '../../cluster/identity/index.ts';
+import { partsOf } from '../../cluster/replica/files-format.ts';
+import { batchesOf } from '../../cluster/replica/sliced-applier.ts';
 import { messageOf } from '../../common/message-of.ts';
 import type { MachineFiles } from '../../machine/machine.ts';
 import { type Identity, identityFile, readIdentity } from '../../persistence/identity.ts';
@@ -17,8 +19,6 @@ import { corruptionOf } from '../../persistence/integrity/file-corruption.ts';
 import type { Replay } from '../../persistence/log/replay.ts';
 import { SnapshotReader } from '../../persistence/snapshots/snapshot-file.ts';
 import { readStore, refusalOf } from '../../persistence/store-reading.ts';
-import { batchesOf } from '../../replica/applier.ts';
-import { partsOf } from '../../replica/files-format.ts';
 import { restoreParts } from '../../replica/restoring.ts';
 import { MachineChecks, type MachineChecksOptions } from '../divergence/machine-checks.ts';
 import { recoveryPage } from '../errors.ts';

@@ -3,7 +3,8 @@
  * for the latest comparisons. The leader also starts comparisons. Each task is retried until it appears in the log.
  */
 
-import type { Cancel, Clock, Replica } from '../../replica/index.ts';
+import type { ClusterReplica } from '../../cluster/replica/cluster-replica.ts';
+import type { Cancel, Clock } from '../../replica/index.ts';
 import type { MachineChecks } from '../divergence/machine-checks.ts';
 import { encodeInternalCommand, type InternalCommand } from './internal-commands.ts';
 import type { RegistryMachine } from './registry-machine.ts';
@@ -21,7 +22,7 @@ const startupIntervalMs = 10;
 const graceTimeouts = 2;
 
 type AnyReplica<Query> = Pick<
-  Replica<Text, QueryRequest<Query>, Text>,
+  ClusterReplica<Text, QueryRequest<Query>, Text>,
   'status' | 'submit' | 'hasCaughtUp' | 'responseTimeoutMs' | 'transferLeadership' | 'snapshotSoon'
 >;
 

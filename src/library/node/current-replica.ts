@@ -3,6 +3,7 @@
  * while. Operations wait for the new replica until they time out.
  */
 
+import type { ClusterReplica } from '../../cluster/replica/cluster-replica.ts';
 import { statusWithHalt } from '../../raft/explaining/status.ts';
 import type { NodeId, RaftStatus } from '../../raft/index.ts';
 import type {
@@ -12,12 +13,11 @@ import type {
   Observer,
   Operation,
   Outcome,
-  Replica,
 } from '../../replica/index.ts';
 import type { Text } from '../machine/text.ts';
 import type { QueryRequest } from '../machine/text-machine.ts';
 
-export type TextReplica<Query> = Replica<Text, QueryRequest<Query>, Text>;
+export type TextReplica<Query> = ClusterReplica<Text, QueryRequest<Query>, Text>;
 
 const unavailable: Outcome<never> = { kind: 'refused', reason: 'noLeader' };
 

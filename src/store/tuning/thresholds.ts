@@ -112,7 +112,7 @@ export interface Thresholds {
 
   /**
    * The size limit of a write batch. LevelDB uses the same limit for a batch that starts with a small write. Batches
-   * are sent ahead of larger writes that are queued at the replica: see replica/send-queues.ts.
+   * are sent ahead of larger writes that are queued at the replica: see cluster/replica/send-queues.ts.
    */
   readonly batchBytes: number;
   /** Backpressure: the member proposes fewer writes while committed entries wait longer than this to be applied. */

@@ -1,6 +1,7 @@
 /** Simulates a user-supplied state machine. Each node runs a replica, and clients send requests to their node. */
 
 import { deserialize, serialize } from 'node:v8';
+import { ClusterReplica } from '../../../cluster/replica/cluster-replica.ts';
 import type { SnapshotFormat } from '../../../machine/encoded-snapshots.ts';
 import type { StateMachine } from '../../../machine/machine.ts';
 import { withoutIdentitySuffix } from '../../../machine/object-identity.ts';
@@ -8,12 +9,7 @@ import type { SessionCommand } from '../../../machine/session-command.ts';
 import { resultOverheadBytes, SessionMachine } from '../../../machine/sessions.ts';
 import { concatBytes } from '../../../machine/snapshot-parts.ts';
 import { asNodeId, createRandom, membershipOf, nextFraction } from '../../../raft/index.ts';
-import {
-  type Operation,
-  type Outcome,
-  Replica,
-  type ReplicaMessage,
-} from '../../../replica/index.ts';
+import type { Operation, Outcome, ReplicaMessage } from '../../../replica/index.ts';
 import { isSameValue } from '../../check/invariants/same-value.ts';
 import type { AnyBody, NetworkMessage } from '../../model/network/maelstrom-network.ts';
 import type {
@@ -78,7 +74,7 @@ export function machineSystem<C, Q, R, S>(
 class ReplicaProcess<C, Q, R, S> implements NodeProcess<MachineBody<C, Q, R>> {
   readonly #context: NodeContext<LoggedCommand<C>, MachineBody<C, Q, R>>;
   readonly #machine: StateMachine<NumberedCommand<C>, Q, R, Uint8Array>;
-  #replica: Replica<NumberedCommand<C>, Q, R> | null = null;
+  #replica: ClusterReplica<NumberedCommand<C>, Q, R> | null = null;
   /** Messages that arrived before the replica was ready. */
   readonly #earlyMessages: NetworkMessage<MachineBody<C, Q, R>>[] = [];
 
@@ -90,7 +86,7 @@ class ReplicaProcess<C, Q, R, S> implements NodeProcess<MachineBody<C, Q, R>> {
     const { name, nodes, plan, clock, store, observer, onViolation } = context;
     const { sizeOf = () => 100 } = options;
     this.#machine = withoutNumbers(new IsolatedMachine(options));
-    void Replica.start<NumberedCommand<C>, Q, R>({
+    void ClusterReplica.start<NumberedCommand<C>, Q, R>({
       id: asNodeId(name),
       membership: membershipOf(nodes.map(asNodeId)),
       seed: context.seed + nodes.indexOf(name),
@@ -119,7 +115,7 @@ class ReplicaProcess<C, Q, R, S> implements NodeProcess<MachineBody<C, Q, R>> {
     );
   }
 
-  get replica(): Replica<NumberedCommand<C>, Q, R> | null {
+  get replica(): ClusterReplica<NumberedCommand<C>, Q, R> | null {
     return this.#replica;
   }
 

@@ -1,12 +1,12 @@
 /** Verifies the SSTables that belong to a store member's newest snapshot. */
 
 import { join } from 'node:path';
+import { partsOf } from '../../../cluster/replica/files-format.ts';
 import type { Disk } from '../../../persistence/disk/disk.ts';
 import { identityFile } from '../../../persistence/identity.ts';
 import type { Corruption } from '../../../persistence/log/log-reading.ts';
 import type { Examination } from '../../../persistence/repair/examine.ts';
 import { SnapshotReader } from '../../../persistence/snapshots/snapshot-file.ts';
-import { partsOf } from '../../../replica/files-format.ts';
 import { nodeDisk } from '../../lsm/index.ts';
 import { type CheckedTable, checkSnapshot } from '../../lsm/verify.ts';
 import { membersFile } from '../../server/directory/files.ts';

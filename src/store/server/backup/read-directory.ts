@@ -5,6 +5,7 @@
 
 import { copyFile, open } from 'node:fs/promises';
 import { join } from 'node:path';
+import { withFiles } from '../../../cluster/replica/log-store-with-files.ts';
 import type { StateFiles } from '../../../machine/machine.ts';
 import { createDirectory } from '../../../persistence/disk/node-disk.ts';
 import { syncFlags } from '../../../persistence/disk/windows-files.ts';
@@ -12,7 +13,7 @@ import { identityFile, readIdentity } from '../../../persistence/identity.ts';
 import { type Disk, FileStore, nodeDisk } from '../../../persistence/index.ts';
 import { crc32c } from '../../../persistence/integrity/crc32c.ts';
 import { realLoop } from '../../../replica/event-loop.ts';
-import { load, withFiles } from '../../../replica/restoring.ts';
+import { load } from '../../../replica/restoring.ts';
 import { decodeManifest } from '../../lsm/manifest.ts';
 import { tableName } from '../../lsm/table-format.ts';
 import { findTableError } from '../../lsm/verify.ts';

@@ -7,11 +7,12 @@
  * Under such backpressure, writes that have waited too long are rejected (load shedding): see replica/overload.
  */
 
-import type { Clock, MachineLoad, Outcome } from '../../../replica/index.ts';
-import type { QueuedRequest } from '../../../replica/overload/deadline-queue.ts';
-import { requestOverheadBytes } from '../../../replica/overload/in-flight-limit.ts';
-import { type Lane, Lanes } from '../../../replica/overload/lanes.ts';
-import { sizeClassOf } from '../../../replica/send-queues.ts';
+import type { QueuedRequest } from '../../../cluster/replica/overload/deadline-queue.ts';
+import type { MachineLoad } from '../../../cluster/replica/overload/in-flight-limit.ts';
+import { requestOverheadBytes } from '../../../cluster/replica/overload/in-flight-limit.ts';
+import { type Lane, Lanes } from '../../../cluster/replica/overload/lanes.ts';
+import { sizeClassOf } from '../../../cluster/replica/send-queues.ts';
+import type { Clock, Outcome } from '../../../replica/index.ts';
 import type { Thresholds } from '../../tuning/thresholds.ts';
 import { batchOf, resultsIn } from '../machine/batch.ts';
 import { isRelease } from './releases.ts';

@@ -1,7 +1,10 @@
 /** Limits concurrent reads. Each running read holds a slot; other reads wait in a queue until their deadline, if they have one. */
 
+import {
+  DeadlineQueue,
+  type QueuedRequest,
+} from '../../../cluster/replica/overload/deadline-queue.ts';
 import type { Clock } from '../../../replica/index.ts';
-import { DeadlineQueue, type QueuedRequest } from '../../../replica/overload/deadline-queue.ts';
 import type { UnaryCall } from '../../rpc/grpc/server.ts';
 import { callBytes, type MemoryAccount } from '../../rpc/memory-shares.ts';
 

@@ -5,11 +5,10 @@
  * the state machine throws.
  */
 
-import { messageOf } from '../../../common/message-of.ts';
+import { messageOf, stackOf } from '../../../common/message-of.ts';
 import { systemCodeOf, systemRemedy } from '../../../common/system-remedy.ts';
 import { readErrorOf } from '../../../persistence/disk/read-error.ts';
 import { corruptionOf } from '../../../persistence/integrity/file-corruption.ts';
-import { haltReasonOf } from '../../../replica/applier.ts';
 import type { Clock } from '../../../replica/index.ts';
 import type { Problems } from './problems.ts';
 
@@ -46,7 +45,7 @@ export function surviveSystemErrors(
 ): void {
   const handle = (error: unknown): void =>
     systemCodeOf(error) === null && corruptionOf(error) === null
-      ? end(haltReasonOf(error))
+      ? end(stackOf(error))
       : reportFailedTask(member.problems, error);
   process.on('uncaughtException', handle);
   process.on('unhandledRejection', handle);

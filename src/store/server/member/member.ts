@@ -2,8 +2,9 @@
 
 import { createHash } from 'node:crypto';
 import { bindingOf, type ClusterRecord, type Standing } from '../../../cluster/identity/index.ts';
+import type { ClusterReplica } from '../../../cluster/replica/cluster-replica.ts';
 import { type EventLoop, realLoop } from '../../../replica/event-loop.ts';
-import { type Clock, type Outcome, type Replica, realClock } from '../../../replica/index.ts';
+import { type Clock, type Outcome, realClock } from '../../../replica/index.ts';
 import { apiError } from '../../api/errors.ts';
 import { responseHeader } from '../../api/kv.ts';
 import type { Identity } from '../../mvcc/access.ts';
@@ -45,7 +46,7 @@ export interface MemberOptions {
   /** The member's Raft node ID. */
   readonly node: string;
   readonly cluster: string;
-  readonly replica: Replica<Uint8Array, StoreQuery, Uint8Array>;
+  readonly replica: ClusterReplica<Uint8Array, StoreQuery, Uint8Array>;
   readonly machine: MachineReader;
   /** The addresses of the initial members, until they publish their own. */
   readonly firstPeerURLs?: ReadonlyMap<string, readonly string[]>;
@@ -101,7 +102,7 @@ export class Member {
   readonly #name: string;
   #cluster: ClusterRecord | null = null;
   readonly node: string;
-  readonly replica: Replica<Uint8Array, StoreQuery, Uint8Array>;
+  readonly replica: ClusterReplica<Uint8Array, StoreQuery, Uint8Array>;
   readonly machine: MachineReader;
   readonly loop: EventLoop;
   readonly thresholds: Thresholds;

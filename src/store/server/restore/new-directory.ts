@@ -17,12 +17,12 @@ import {
   writeFileSync,
 } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
+import { StoreWithFiles } from '../../../cluster/replica/log-store-with-files.ts';
 import { awaitCallback } from '../../../common/await-callback.ts';
 import { createDirectory } from '../../../persistence/disk/node-disk.ts';
 import { identityFile } from '../../../persistence/identity.ts';
 import { FileStore, nodeDisk } from '../../../persistence/index.ts';
 import { asLogIndex, asNodeId, asTerm, membershipOf } from '../../../raft/index.ts';
-import { StoreWithFiles } from '../../../replica/log-store-with-files.ts';
 import type { RestoredState } from '../backup/restore-types.ts';
 import { type Bootstrap, saveBootstrap } from '../cluster/bootstrap.ts';
 import { DataError } from '../directory/data-error.ts';

@@ -3,8 +3,8 @@
  * them. The member still votes.
  */
 
+import { dataBytesIn } from '../../../cluster/replica/files-format.ts';
 import type { SnapshotChunk } from '../../../raft/index.ts';
-import { dataBytesIn } from '../../../replica/files-format.ts';
 import type { ReplicaMessage, SessionCommand } from '../../../replica/index.ts';
 import { commandKinds } from '../machine/commands.ts';
 import type { Member } from '../member/member.ts';

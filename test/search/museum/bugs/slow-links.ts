@@ -43,7 +43,7 @@ export const slowLinks: readonly SeededBug[] = [
     number: 163,
     title: 'a large command is forwarded again although the leader has it',
     note: 'A burst of commands causes several times its size in traffic.',
-    file: 'replica/large-payloads.ts',
+    file: 'cluster/replica/cluster-dispatcher.ts',
     find: 'if (!this.isLarge(request) ||',
     replace: 'if (request.bytes >= 0 ||',
     caughtBy: {
@@ -56,7 +56,7 @@ export const slowLinks: readonly SeededBug[] = [
     number: 164,
     title: 'small commands wait behind all large ones',
     note: 'A burst is sent at once, and fills the links and the log.',
-    file: 'replica/send-queues.ts',
+    file: 'cluster/replica/send-queues.ts',
     find: 'item.bytes <= smallCommandBytes || this.#queueOf(item).tryAcquire(item);',
     replace: 'item.bytes > 0 || this.#queueOf(item).tryAcquire(item);',
     caughtBy: {
@@ -81,7 +81,7 @@ export const slowLinks: readonly SeededBug[] = [
     number: 169,
     title: 'an abandoned large command blocks the commands queued behind it',
     note: 'It keeps its place in the queue, but never leaves it.',
-    file: 'replica/send-queues.ts',
+    file: 'cluster/replica/send-queues.ts',
     find: '  end(item: Item): void {\n    this.#waiting.delete(item);\n',
     replace: '  end(item: Item): void {\n',
     caughtBy: {

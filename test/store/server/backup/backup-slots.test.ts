@@ -8,9 +8,10 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, test } from 'node:test';
 import { setImmediate as nextTurn } from 'node:timers/promises';
+import { ClusterReplica } from '../../../../src/cluster/replica/cluster-replica.ts';
 import { VirtualClock } from '../../../../src/lab/model/time/virtual-clock.ts';
 import { MemoryStore } from '../../../../src/persistence/index.ts';
-import { asNodeId, membershipOf, Replica, realClock } from '../../../../src/replica/index.ts';
+import { asNodeId, membershipOf, realClock } from '../../../../src/replica/index.ts';
 import { runSync } from '../../../../src/store/mvcc/steps.ts';
 import type { StreamCall } from '../../../../src/store/rpc/grpc/server.ts';
 import { availableOnDisk } from '../../../../src/store/server/backup/free-space.ts';
@@ -60,7 +61,7 @@ async function setUp() {
   for (let at = 0; at < 20; at++)
     runSync(machine.keyspace.put(putOf(`${at}`, 'x'.repeat(100_000))));
   const node = asNodeId('a');
-  const replica = await Replica.start<Uint8Array, StoreQuery, Uint8Array>({
+  const replica = await ClusterReplica.start<Uint8Array, StoreQuery, Uint8Array>({
     id: node,
     membership: membershipOf([node]),
     seed: 1,

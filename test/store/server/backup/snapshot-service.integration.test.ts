@@ -2,8 +2,9 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { ClusterReplica } from '../../../../src/cluster/replica/cluster-replica.ts';
 import { MemoryStore } from '../../../../src/persistence/index.ts';
-import { asNodeId, membershipOf, Replica, realClock } from '../../../../src/replica/index.ts';
+import { asNodeId, membershipOf, realClock } from '../../../../src/replica/index.ts';
 import {
   compactionRequest,
   putRequest,
@@ -74,7 +75,7 @@ test('if the linearizable read for a backup times out, the member sends one back
       : null;
   const machine = Object.assign(new StoreMachine(keyspaceInMemory), { prepare: wait });
   const node = asNodeId('a');
-  const replica = await Replica.start<Uint8Array, StoreQuery, Uint8Array>({
+  const replica = await ClusterReplica.start<Uint8Array, StoreQuery, Uint8Array>({
     id: node,
     membership: membershipOf([node]),
     seed: 1,

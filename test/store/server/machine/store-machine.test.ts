@@ -3,12 +3,13 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { setImmediate } from 'node:timers/promises';
+import { ClusterReplica } from '../../../../src/cluster/replica/cluster-replica.ts';
 import { VirtualClock } from '../../../../src/lab/model/time/virtual-clock.ts';
 import { SessionMachine } from '../../../../src/machine/sessions.ts';
 import { MemoryStore } from '../../../../src/persistence/memory.ts';
 import { createRandom, nextInteger, type Random } from '../../../../src/raft/index.ts';
 import { realLoop } from '../../../../src/replica/event-loop.ts';
-import { asNodeId, membershipOf, Replica, realClock } from '../../../../src/replica/index.ts';
+import { asNodeId, membershipOf, realClock } from '../../../../src/replica/index.ts';
 import {
   compactionRequest,
   deleteRangeRequest,
@@ -37,7 +38,7 @@ test('the state machine awaits each asynchronous storage read while applying com
   const machine = new StoreMachine(() => new Keyspace(delayedVersions()));
   const format = { encode: (bytes: Uint8Array) => bytes, decode: (bytes: Uint8Array) => bytes };
   const id = asNodeId('n1');
-  const replica = await Replica.start<Uint8Array, StoreQuery, Uint8Array>({
+  const replica = await ClusterReplica.start<Uint8Array, StoreQuery, Uint8Array>({
     id,
     membership: membershipOf([id]),
     seed: 1,

@@ -5,6 +5,7 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { withFiles } from '../../../../src/cluster/replica/log-store-with-files.ts';
 import { mountDisk } from '../../../../src/lab/model/disk/mounted-disk.ts';
 import { SimulatedDisk } from '../../../../src/lab/model/disk/simulated-disk.ts';
 import { nothingSurvives } from '../../../../src/lab/model/disk/survival.ts';
@@ -13,7 +14,7 @@ import type { Disk } from '../../../../src/persistence/disk/disk.ts';
 import { FileStore } from '../../../../src/persistence/index.ts';
 import type { LogStore, SnapshotPart, StoreWrite } from '../../../../src/persistence/log-store.ts';
 import { asLogIndex, asTerm, createRandom, type SnapshotMeta } from '../../../../src/raft/index.ts';
-import { load, openSnapshot, restoreParts, withFiles } from '../../../../src/replica/restoring.ts';
+import { load, openSnapshot, restoreParts } from '../../../../src/replica/restoring.ts';
 import { putRequest } from '../../../../src/store/api/kv.ts';
 import { readRange } from '../../../../src/store/mvcc/ranges.ts';
 import { stepByStep } from '../../../../src/store/mvcc/steps.ts';

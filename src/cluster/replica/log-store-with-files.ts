@@ -6,7 +6,7 @@
  * crash. Followers receive the stored data and the files as one snapshot.
  */
 
-import type { MachineFiles, StateFiles } from '../machine/machine.ts';
+import type { MachineFiles, StateFiles } from '../../machine/machine.ts';
 import type {
   LogStore,
   OpenSnapshot,
@@ -14,8 +14,9 @@ import type {
   StoredLog,
   StoredState,
   StoreWrite,
-} from '../persistence/log-store.ts';
-import type { LogIndex, SnapshotMeta } from '../raft/index.ts';
+} from '../../persistence/log-store.ts';
+import type { LogIndex, SnapshotMeta } from '../../raft/index.ts';
+import type { RestorableSnapshot } from '../../replica/restoring.ts';
 import { headerBytes, headerOf, partsOf, trailerOf } from './files-format.ts';
 import { IncomingSnapshot, type KnownBytes } from './incoming-snapshot.ts';
 
@@ -28,12 +29,6 @@ interface CurrentSnapshot {
   readonly dataBytes: number;
   /** Null for a snapshot without files. */
   readonly files: StateFiles | null;
-}
-
-/** A stored snapshot, which may refer to state machine files. */
-export interface RestorableSnapshot extends OpenSnapshot {
-  /** Makes the state machine open the snapshot's files. Call it before restoring the snapshot's non-file state. */
-  openFiles?(): Promise<void>;
 }
 
 export class StoreWithFiles<Command> implements LogStore<Command> {
@@ -232,4 +227,17 @@ async function readFile(
     start = end;
   }
   return null;
+}
+
+/** Wraps the store in a `StoreWithFiles` if the machine keeps state in files. */
+export function withFiles<
+  Command,
+  Options extends {
+    readonly store: LogStore<Command>;
+    readonly machine: { readonly files?: MachineFiles };
+  },
+>(options: Options): Options {
+  const { store, machine } = options;
+  const { files } = machine;
+  return files === undefined ? options : { ...options, store: new StoreWithFiles(store, files) };
 }

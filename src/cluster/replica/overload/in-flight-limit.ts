@@ -7,7 +7,13 @@
  * the total cost that was in flight with that request is scaled by the ratio of the target delay to the measured delay.
  */
 
-import type { MachineLoad } from '../observer.ts';
+/** The current load of a replica's state machine. */
+export interface MachineLoad {
+  /** How long it takes to apply an entry after its commit, including the wait for earlier ones. */
+  readonly delayMs: number;
+  /** The state machine's throughput for requests submitted to this node, or 0 before the first request. */
+  readonly ownBytesPerMs: number;
+}
 
 /** The fixed cost added to each request's size in bytes, to account for the work of applying it. */
 export const requestOverheadBytes = 256;

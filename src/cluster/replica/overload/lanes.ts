@@ -3,9 +3,9 @@
  * blocked behind large ones on a slow link.
  */
 
-import type { MachineLoad } from '../observer.ts';
-import type { Outcome } from '../operation.ts';
+import type { Outcome } from '../../../replica/operation.ts';
 import { DeadlineQueue, type DeadlineQueueOptions, type QueuedRequest } from './deadline-queue.ts';
+import type { MachineLoad } from './in-flight-limit.ts';
 import { InFlightLimit } from './in-flight-limit.ts';
 
 const kibibyte = 1024;

@@ -1,12 +1,12 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { setImmediate } from 'node:timers/promises';
-import type { MachineFiles, ReceivingFiles, StateFiles } from '../../src/machine/machine.ts';
-import type { LogStore, SnapshotPart, StoreWrite } from '../../src/persistence/log-store.ts';
-import { asLogIndex, type SnapshotMeta } from '../../src/raft/index.ts';
-import { headerBytes, headerOf, trailerOf } from '../../src/replica/files-format.ts';
-import { IncomingSnapshot } from '../../src/replica/incoming-snapshot.ts';
-import { StoreWithFiles } from '../../src/replica/log-store-with-files.ts';
+import { headerBytes, headerOf, trailerOf } from '../../../src/cluster/replica/files-format.ts';
+import { IncomingSnapshot } from '../../../src/cluster/replica/incoming-snapshot.ts';
+import { StoreWithFiles } from '../../../src/cluster/replica/log-store-with-files.ts';
+import type { MachineFiles, ReceivingFiles, StateFiles } from '../../../src/machine/machine.ts';
+import type { LogStore, SnapshotPart, StoreWrite } from '../../../src/persistence/log-store.ts';
+import { asLogIndex, type SnapshotMeta } from '../../../src/raft/index.ts';
 
 type Done = (failure: Error | null) => void;
 

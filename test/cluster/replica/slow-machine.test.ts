@@ -2,7 +2,13 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { add, leaderAndFollower, leaderOf, Sum, withLeader } from './replica-cluster.ts';
+import {
+  add,
+  leaderAndFollower,
+  leaderOf,
+  Sum,
+  withLeader,
+} from '../../replica/replica-cluster.ts';
 
 class WaitingSum extends Sum {
   waiting: Promise<void> | null = null;

@@ -7,7 +7,7 @@
  * Integers are little-endian. The files are concatenated in manifest order.
  */
 
-import type { OpenSnapshot } from '../persistence/log-store.ts';
+import type { OpenSnapshot } from '../../persistence/log-store.ts';
 
 const magic = Uint8Array.from('rwfiles1', (character) => character.charCodeAt(0));
 export const headerBytes: number = magic.length + 4;

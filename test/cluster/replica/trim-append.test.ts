@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import type { AppendRequest, RaftView } from '../../src/raft/index.ts';
-import { trimAppend } from '../../src/replica/trim-append.ts';
+import { trimAppend } from '../../../src/cluster/replica/trim-append.ts';
+import type { AppendRequest, RaftView } from '../../../src/raft/index.ts';
 
 /** Offers 8 entries to a follower that has 10 and space for `freeEntries` more, and returns what `trimAppend` keeps. */
 function keptEntries(

@@ -1,6 +1,9 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { InFlightLimit, type Sample } from '../../../src/replica/overload/in-flight-limit.ts';
+import {
+  InFlightLimit,
+  type Sample,
+} from '../../../../src/cluster/replica/overload/in-flight-limit.ts';
 
 /** Returns the in-flight limit after ten round trips at full load. */
 function convergedLimit(sampleOf: (bytes: number) => Partial<Sample>): number {

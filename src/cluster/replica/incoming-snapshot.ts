@@ -3,8 +3,8 @@
  * store with the last chunk, so that a single store record commits the whole snapshot.
  */
 
-import type { MachineFiles, ReceivingFiles, StateFile } from '../machine/machine.ts';
-import type { LogIndex, SnapshotChunk } from '../raft/index.ts';
+import type { MachineFiles, ReceivingFiles, StateFile } from '../../machine/machine.ts';
+import type { LogIndex, SnapshotChunk } from '../../raft/index.ts';
 import { dataBytesIn, headerBytes, partsOf, trailerOf } from './files-format.ts';
 
 /** A byte range of a snapshot that this node already has, so the leader can skip it. */

@@ -1,6 +1,6 @@
 /** Shortens an append when the follower has no disk space for all its entries. */
 
-import type { AppendRequest, CommitHint, RaftView } from '../raft/index.ts';
+import type { AppendRequest, CommitHint, RaftView } from '../../raft/index.ts';
 
 /**
  * Drops entries from the end of an append until `fits` accepts it. The leader retransmits the dropped entries later.

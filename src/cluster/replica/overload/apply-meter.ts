@@ -1,7 +1,7 @@
 /** Measures the state machine's queueing delay, and how long it has blocked the event loop. */
 
-import { Fifo } from '../../common/fifo.ts';
-import type { Clock } from '../clock.ts';
+import { Fifo } from '../../../common/fifo.ts';
+import type { Clock } from '../../../replica/clock.ts';
 
 /** How long the state machine may run before it yields to the event loop. */
 const sliceMs = 5;

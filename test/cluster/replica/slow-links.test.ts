@@ -2,9 +2,15 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { RelayNetwork } from './relay-network.ts';
-import { add, leaderAndFollower, resultOf, watch, withLeader } from './replica-cluster.ts';
-import { ScriptedFollower } from './scripted-follower.ts';
+import { RelayNetwork } from '../../replica/relay-network.ts';
+import {
+  add,
+  leaderAndFollower,
+  resultOf,
+  watch,
+  withLeader,
+} from '../../replica/replica-cluster.ts';
+import { ScriptedFollower } from '../../replica/scripted-follower.ts';
 
 async function follower(): Promise<ScriptedFollower> {
   const node = await ScriptedFollower.start(1);

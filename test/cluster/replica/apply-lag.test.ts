@@ -2,9 +2,9 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { asNodeId, type NodeId } from '../../src/raft/index.ts';
-import { parseMessage } from '../../src/raft/parsing/parse-message.ts';
-import { peerMessageFields } from './message-fields.ts';
+import { asNodeId, type NodeId } from '../../../src/raft/index.ts';
+import { parseMessage } from '../../../src/raft/parsing/parse-message.ts';
+import { peerMessageFields } from '../../replica/message-fields.ts';
 import {
   add,
   followersOf,
@@ -16,7 +16,7 @@ import {
   Sum,
   submit,
   withLeader,
-} from './replica-cluster.ts';
+} from '../../replica/replica-cluster.ts';
 
 class SlowSum extends Sum {
   wait: ((commands: number) => Promise<void>) | null = null;

@@ -1,11 +1,11 @@
 /** Load shedding: queues client requests at the in-flight limit, and rejects those that would miss their deadline. */
 
-import type { Clock } from '../clock.ts';
-import type { Dispatcher } from '../dispatcher.ts';
-import type { MachineLoad } from '../observer.ts';
-import type { NewRequest } from '../requests.ts';
+import type { Clock } from '../../../replica/clock.ts';
+import type { Dispatcher } from '../../../replica/dispatcher.ts';
+import type { NewRequest } from '../../../replica/requests.ts';
 import { sizeClassOf } from '../send-queues.ts';
 import type { QueuedRequest } from './deadline-queue.ts';
+import type { MachineLoad } from './in-flight-limit.ts';
 import { requestOverheadBytes } from './in-flight-limit.ts';
 import { Lanes } from './lanes.ts';
 
@@ -22,14 +22,14 @@ export class LoadShedder<Command, Query, Result> {
   constructor(
     clock: Clock,
     dispatcher: Dispatcher<Command, Query, Result>,
-    effects: { readonly machineLoad: MachineLoad },
+    applier: { readonly machineLoad: MachineLoad },
   ) {
     this.#clock = clock;
     this.#dispatcher = dispatcher;
     this.#lanes = new Lanes({
       clock,
-      slowUntilMs: () => dispatcher.slowUntilMs,
-      machineLoad: () => effects.machineLoad,
+      slowUntilMs: () => dispatcher.slowUntilMs(),
+      machineLoad: () => applier.machineLoad,
       onDrop: ({ request }) =>
         request.settle({
           kind: 'refused',

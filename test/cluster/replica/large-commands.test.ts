@@ -2,10 +2,9 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { VirtualClock } from '../../src/lab/model/time/virtual-clock.ts';
-import { type RaftNode, startNode } from '../../src/library/index.ts';
-import { defaultThresholds } from '../../src/store/tuning/thresholds.ts';
-import { deepUnless, integrationTest } from '../support/tiers.ts';
+import { VirtualClock } from '../../../src/lab/model/time/virtual-clock.ts';
+import { type RaftNode, startNode } from '../../../src/library/index.ts';
+import { defaultThresholds } from '../../../src/store/tuning/thresholds.ts';
 import {
   add,
   leaderAndFollower,
@@ -14,9 +13,10 @@ import {
   submit,
   watch,
   withLeader,
-} from './replica-cluster.ts';
-import { ScriptedFollower } from './scripted-follower.ts';
-import { ThrottledNetwork } from './throttled-network.ts';
+} from '../../replica/replica-cluster.ts';
+import { ScriptedFollower } from '../../replica/scripted-follower.ts';
+import { ThrottledNetwork } from '../../replica/throttled-network.ts';
+import { deepUnless, integrationTest } from '../../support/tiers.ts';
 
 const largeBytes = 900_000;
 const large = 'x'.repeat(largeBytes);

@@ -2,8 +2,11 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { VirtualClock } from '../../../src/lab/model/time/virtual-clock.ts';
-import { DeadlineQueue, type QueuedRequest } from '../../../src/replica/overload/deadline-queue.ts';
+import {
+  DeadlineQueue,
+  type QueuedRequest,
+} from '../../../../src/cluster/replica/overload/deadline-queue.ts';
+import { VirtualClock } from '../../../../src/lab/model/time/virtual-clock.ts';
 
 const serviceMs = 10;
 

@@ -7,7 +7,7 @@
  * partition it is behind until it has succeeded once, because the entries that it learns of may be arbitrarily old.
  */
 
-import type { Clock } from './clock.ts';
+import type { Clock } from '../../replica/clock.ts';
 
 const maxLagMs = 1000;
 

@@ -7,8 +7,8 @@
  * arrival, because no prediction can tell a lasting overload from a burst or a stall. An empty queue remembers nothing.
  */
 
-import { Fifo } from '../../common/fifo.ts';
-import type { Cancel, Clock } from '../clock.ts';
+import { Fifo } from '../../../common/fifo.ts';
+import type { Cancel, Clock } from '../../../replica/clock.ts';
 import { ServicePace } from './service-pace.ts';
 
 export interface QueuedRequest {

@@ -24,5 +24,10 @@ export function enableEarlyOptimization(): void {
 const maxEarlyClusterSize = 7;
 
 export function optimizeEarlyIfSmall(clusterSize: number): void {
-  if (clusterSize <= maxEarlyClusterSize) enableEarlyOptimization();
+  if (clusterSize > maxEarlyClusterSize) return;
+  if (Number.parseInt(process.versions.node, 10) < 24) return enableEarlyOptimization();
+  // The mid-tier compiler is cheap, so use it after 30 calls instead of 400.
+  setFlagsFromString('--invocation-count-for-maglev=30');
+  setFlagsFromString('--minimum-invocations-after-ic-update=30');
+  setFlagsFromString('--no-lazy-feedback-allocation');
 }

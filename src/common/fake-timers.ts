@@ -21,8 +21,7 @@ interface FakeClock {
   readonly _nextTick?: Schedule;
 }
 
-const clockOf = (schedule: object): FakeClock | undefined =>
-  (schedule as { readonly clock?: FakeClock }).clock;
+type Faked = { readonly clock?: FakeClock };
 
 const pollMs = 5;
 
@@ -124,7 +123,7 @@ const byClock = new WeakMap<FakeClock, FakeTimers>();
 /** The fake timers that are installed now, or null. */
 export function fakeTimers(): FakeTimers | null {
   // Also check `setInterval`, because a test spy that wraps `setTimeout` hides its `clock` property.
-  const clock = clockOf(setTimeout) ?? clockOf(setInterval);
+  const clock = (setTimeout as Faked).clock ?? (setInterval as Faked).clock;
   if (clock?._setTimeout === undefined || clock.performance === undefined) return null;
   const timers = byClock.get(clock) ?? new FakeTimers(clock);
   byClock.set(clock, timers);
@@ -140,7 +139,7 @@ export function scheduleOnce(
   original: '_setImmediate' | '_queueMicrotask' | '_nextTick',
   action: Action,
 ): void {
-  const real = clockOf(schedule)?.[original];
+  const real = (schedule as Faked).clock?.[original];
   if (real === undefined) return void schedule(action);
   let hasRun = false;
   const run = (): void => {

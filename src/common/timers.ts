@@ -40,8 +40,13 @@ export function monotonicMs(): number {
   return reading.lastMs;
 }
 
-export const inMicrotask = (action: () => void): void =>
-  scheduleOnce(queueMicrotask, '_queueMicrotask', action);
+const resolved = Promise.resolve();
+
+/** Uses a promise unless timers are faked, because Node's `queueMicrotask` creates an `AsyncResource` for each call. */
+export function inMicrotask(action: () => void): void {
+  if ('clock' in queueMicrotask) scheduleOnce(queueMicrotask, '_queueMicrotask', action);
+  else void resolved.then(action);
+}
 
 export const inNextTick = (action: () => void): void =>
   scheduleOnce(process.nextTick, '_nextTick', action);

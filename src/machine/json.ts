@@ -43,63 +43,25 @@ class ExactNumberError extends Error {}
 
 const defaultLimits: JsonLimits = { depth: maxJsonDepth, containers: Number.POSITIVE_INFINITY };
 
-/** Lets `parseJson` scan a batch of JSON documents for inexact numbers once, instead of once per document. */
-export class JsonTexts {
-  readonly #text: string;
-  #hasUnusualNumber: boolean | null = null;
-
-  /** `text` is the concatenation of all documents in the batch. */
-  constructor(text: string) {
-    this.#text = text;
-  }
-
-  /** Whether any of the documents may contain a number that conversion to a double would change. */
-  get hasUnusualNumber(): boolean {
-    this.#hasUnusualNumber ??= hasUnusualNumber(this.#text);
-    return this.#hasUnusualNumber;
-  }
-}
-
 /**
  * Parses a JSON text. Numbers that a double would change become `ExactNumber`.
  *
- * @param batch the batch that contains this document, if any
  * @param limits by default, only the depth is limited, to `maxJsonDepth`
  * @throws SyntaxError when `text` is not JSON, or exceeds a limit
  */
-export function parseJson(
-  text: string,
-  batch: JsonTexts | null = null,
-  limits: JsonLimits = defaultLimits,
-): Json {
+export function parseJson(text: string, limits: JsonLimits = defaultLimits): Json {
   const exceeded = exceededLimit(text, limits);
   if (exceeded !== null) throw new SyntaxError(exceeded);
   const rounded: Json = JSON.parse(text);
-  const isSuspicious = batch?.hasUnusualNumber !== false && hasUnusualNumber(text);
-  if (!isSuspicious || !hasInexactNumber(text)) return rounded;
+  if (!unusualNumber.test(text) || !hasInexactNumber(text)) return rounded;
   return withExactNumbers(rounded, JSON.parse(quoteInexactNumbers(text)));
 }
 
 /**
  * A quick pre-check for numbers that may lose precision: fractions, exponents, -0 and integers of 16 or more digits. It
- * may also match inside strings. Three separate searches are faster than one combined search.
+ * may also match inside strings.
  */
-function hasUnusualNumber(text: string): boolean {
-  return /[0-9][.eE]/.test(text) || text.includes('-0') || hasSixteenDigits(text);
-}
-
-/** Whether the string has 16 consecutive digits. Checking every 16th character is enough to find such a run. */
-function hasSixteenDigits(text: string): boolean {
-  for (let at = 15; at < text.length; at += 16) {
-    if (!isDigitAt(text, at)) continue;
-    let start = at;
-    while (isDigitAt(text, start - 1)) start--;
-    let end = at + 1;
-    while (isDigitAt(text, end)) end++;
-    if (end - start >= 16) return true;
-  }
-  return false;
-}
+const unusualNumber = /[0-9](?:[.eE]|[0-9]{15})|-0/;
 
 /** Returns false if `at` is out of bounds. */
 function isDigitAt(text: string, at: number): boolean {

@@ -13,14 +13,14 @@ const stdinFd = 0;
 const bufferBytes = 64 * 1024;
 
 /**
- * Calls `onChunk` for each chunk. The chunk is valid only during the call, so copy what you keep.
+ * Calls `onChunk` for each chunk. Only its first `length` bytes are input, and only during the call, so copy what you keep.
  *
  * @param input the stream to read. Defaults to stdin, in which case no other code may read stdin
  * @returns the stream on which to listen for `end` and `error`
  */
 export function readChunks(
   input: Readable | undefined,
-  onChunk: (chunk: Buffer) => void,
+  onChunk: (chunk: Buffer, length?: number) => void,
 ): Readable {
   // Files and terminals cannot be read through a socket.
   if (input === undefined && isPipe(stdinFd)) {
@@ -44,10 +44,10 @@ function isPipe(fd: number): boolean {
   return stat.isFIFO() || stat.isSocket();
 }
 
-function readPipe(fd: number, onChunk: (chunk: Buffer) => void): Socket {
+function readPipe(fd: number, onChunk: (chunk: Buffer, length?: number) => void): Socket {
   const buffer = Buffer.allocUnsafeSlow(bufferBytes);
   const callback = (bytes: number): boolean => {
-    onChunk(buffer.subarray(0, bytes));
+    onChunk(buffer, bytes);
     return true;
   };
   const options: SocketConstructorOpts & ConnectOpts = {

@@ -7,10 +7,10 @@ import type {
   KeyValueQuery,
   KeyValueResult,
 } from '../machine/key-value.ts';
-import type { SessionCommand } from '../machine/session-command.ts';
 import type { MaelstromNode } from './node.ts';
 import type { ServeOptions } from './serve-options.ts';
 import { serveWorkload } from './serve-workload.ts';
+import type { Logged } from './stored-workload.ts';
 import { workloadLogFormat } from './workload-store.ts';
 import { linKv } from './workloads/lin-kv.ts';
 
@@ -21,8 +21,8 @@ export type LinKvOptions = ServeOptions<
   KeyValueMachine
 >;
 
-/** A key-value command wrapped with its client session, as stored in the Raft log. */
-export type LoggedCommand = SessionCommand<KeyValueCommand>;
+/** A batch of key-value commands with its client session, as stored in the Raft log. */
+export type LoggedCommand = Logged<KeyValueCommand>;
 
 /** Encodes and decodes lin-kv commands for the log store. */
 export const loggedCommandFormat: SnapshotFormat<LoggedCommand> = workloadLogFormat(linKv.machine);

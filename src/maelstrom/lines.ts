@@ -1,16 +1,9 @@
 /** Splits a byte stream into lines of bounded length, regardless of chunk boundaries. */
 
-import { isAscii, isUtf8 } from 'node:buffer';
-import { JsonTexts } from '../machine/json.ts';
+import { isUtf8 } from 'node:buffer';
 
 export type Line =
-  | {
-      readonly kind: 'text';
-      readonly text: string;
-      readonly bytes: number;
-      /** The batch of lines that was decoded together with this line, if any. Pass it on to `parseJson`. */
-      readonly batch: JsonTexts | null;
-    }
+  | { readonly kind: 'text'; readonly text: string; readonly bytes: number }
   /** `text` is the line with invalid UTF-8 replaced, or its beginning if the line was too long. */
   | { readonly kind: 'faulty'; readonly fault: string; readonly text: string };
 
@@ -33,41 +26,29 @@ export class LineReader {
     this.#onLine = onLine;
   }
 
-  /** Consumes a chunk of input, and emits each completed line. The caller may reuse `chunk` afterwards. */
-  push(chunk: Buffer): void {
-    let start = 0;
-    if (this.#partBytes > 0) {
-      start = chunk.indexOf(newline) + 1;
-      if (start === 0) return this.#bufferPart(chunk);
-      this.#bufferPart(chunk.subarray(0, start - 1));
-      this.#finishLine();
-    }
-    const end = chunk.lastIndexOf(newline) + 1;
-    if (end > start) this.#emitLines(chunk.subarray(start, end));
-    if (end < chunk.length) this.#bufferPart(chunk.subarray(end));
+  /** Consumes the first `length` bytes of `chunk`, and emits each completed line. The caller may reuse `chunk` afterwards. */
+  push(chunk: Buffer, length: number = chunk.length): void {
+    if (!this.#emitAsciiLines(chunk, length)) this.#split(chunk.subarray(0, length));
   }
 
-  /** Handles complete lines. */
-  #emitLines(bytes: Buffer): void {
-    if (bytes.length > this.#maxBytes || !isAscii(bytes)) return this.#emitEachLine(bytes);
-    // Most lines are ASCII, and decoding many at once is cheaper.
-    const text = bytes.toString('latin1');
-    const batch = new JsonTexts(text);
-    let start = 0;
-    for (let end = text.indexOf('\n'); end >= 0; end = text.indexOf('\n', start)) {
-      const line = text.slice(start, end);
-      this.#onLine({ kind: 'text', text: line, bytes: end - start, batch });
-      start = end + 1;
-    }
+  /** Handles the usual chunk, which consists of whole lines of ASCII, by decoding it at once. Returns false for any other. */
+  #emitAsciiLines(chunk: Buffer, length: number): boolean {
+    if (this.#partBytes > 0 || length > this.#maxBytes || chunk[length - 1] !== newline)
+      return false;
+    const lines = chunk.toString('utf8', 0, length - 1);
+    if (lines.length !== length - 1 || lines.includes('\ufffd')) return false;
+    for (const text of lines.split('\n')) this.#onLine({ kind: 'text', text, bytes: text.length });
+    return true;
   }
 
-  #emitEachLine(bytes: Buffer): void {
+  #split(bytes: Buffer): void {
     let start = 0;
     for (let end = bytes.indexOf(newline); end >= 0; end = bytes.indexOf(newline, start)) {
       this.#bufferPart(bytes.subarray(start, end));
       this.#finishLine();
       start = end + 1;
     }
+    if (start < bytes.length) this.#bufferPart(bytes.subarray(start));
   }
 
   /** The beginning of the line whose end has not arrived yet. */
@@ -112,5 +93,5 @@ function decode(bytes: Buffer, oversizedLength: number | null): Line {
   if (text.includes('\ufffd') && !isUtf8(bytes)) {
     return { kind: 'faulty', fault: 'not UTF-8', text };
   }
-  return { kind: 'text', text, bytes: bytes.length, batch: null };
+  return { kind: 'text', text, bytes: bytes.length };
 }

@@ -55,8 +55,8 @@ export class MessageReader {
     });
   }
 
-  push(chunk: Buffer): void {
-    this.#lines.push(chunk);
+  push(chunk: Buffer, length: number = chunk.length): void {
+    this.#lines.push(chunk, length);
     this.#dispatch();
   }
 
@@ -82,7 +82,7 @@ function parseLine(line: Line, { maxLineBytes, isPeer }: ReaderOptions): ParsedL
   const isLimited = text.length > 2 * clientLimits.containers && !isPeer(senderOf(text));
   let value: Json;
   try {
-    value = parseJson(text, line.batch, isLimited ? clientLimits : undefined);
+    value = parseJson(text, isLimited ? clientLimits : undefined);
   } catch (error) {
     return rejected(`not JSON: ${(error as Error).message}`, text, envelopeOf(text));
   }

@@ -1,8 +1,7 @@
 /** Maelstrom's messages: one JSON object per line. */
 
-import { isJsonObject, type Json, stringifyJson } from '../machine/json.ts';
+import { isJsonObject, type Json } from '../machine/json.ts';
 import { malformed } from './errors.ts';
-import { quoteName } from './quoted-names.ts';
 
 /** The body of a message. */
 export interface Body {
@@ -24,12 +23,6 @@ export interface MaelstromMessage {
   /** The receiver. */
   readonly dest: string;
   readonly body: Body;
-}
-
-/** Serializes the message as JSON without the opening brace, so that the caller can prepend fields. */
-export function membersOf({ src, dest, body }: MaelstromMessage): string {
-  // Serializing only the body, with cached node names, takes half the time of stringifying the whole message.
-  return `"src":${quoteName(src)},"dest":${quoteName(dest)},"body":${stringifyJson(body)}}`;
 }
 
 /** Where to send the reply to a request, even a malformed one. */

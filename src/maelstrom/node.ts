@@ -151,6 +151,7 @@ export class MaelstromNode {
   /** The size of the early messages, and of those whose handlers are running. */
   #openBytes = 0;
   #beforeInitReply: (() => Promise<void>) | null = null;
+  #afterInput: (() => void) | null = null;
   #onMessage: ((message: MaelstromMessage) => void) | null = null;
   #nextMsgId: number;
   #runningHandlers = 0;
@@ -222,6 +223,11 @@ export class MaelstromNode {
   /** @internal Calls `listener` for each incoming message, before its handler. */
   onMessage(listener: (message: MaelstromMessage) => void): void {
     this.#onMessage = listener;
+  }
+
+  /** @internal Calls `action` after each group of messages that were read together. */
+  afterInput(action: () => void): void {
+    this.#afterInput = action;
   }
 
   /** Calls `action` after the node has answered its last request. */
@@ -297,8 +303,9 @@ export class MaelstromNode {
       this.#handleLine(received),
     );
     await new Promise<void>((resolve) => {
-      const stream = readChunks(input, (chunk) => {
-        reader.push(chunk);
+      const stream = readChunks(input, (chunk, length) => {
+        reader.push(chunk, length);
+        this.#afterInput?.();
         if (this.bufferedBytes <= maxUnreadBytes) return;
         stream.pause();
         this.#writer.flush(() => stream.resume());

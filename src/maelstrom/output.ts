@@ -1,14 +1,16 @@
 /**
- * Writes protocol lines, and nothing else, to the output: one write per event loop iteration,
- * or more if the buffer fills up.
+ * Writes protocol lines, and nothing else, to the output: one write for all messages that result from the same
+ * input, or more if the buffer fills up.
  *
  * Maelstrom stops reading from a node after the first line that is not a message. So while a node
  * runs, `process.stdout.write`, and with it `console.log`, writes to stderr.
  */
 
+import { writeSync } from 'node:fs';
 import type { Writable } from 'node:stream';
-import { inNextTurn } from '../common/timers.ts';
-import { type MaelstromMessage, membersOf } from './message.ts';
+import { inMicrotask } from '../common/timers.ts';
+import { stringifyJson } from '../machine/json.ts';
+import type { MaelstromMessage } from './message.ts';
 
 /** Receives a node's messages, one by one. */
 export interface MessageSink {
@@ -23,8 +25,8 @@ export interface MessageSink {
 /** Called for each line that is written, with its receiver and its size in bytes. */
 export type OnLine = (dest: string, bytes: number) => void;
 
-/** Once this many characters are buffered, they are written without waiting for the next event loop turn. */
-const flushThresholdChars = 32 * 1024;
+/** Once this many bytes are buffered, they are written at once. */
+const flushThresholdBytes = 32 * 1024;
 
 /** While the reader leaves this many bytes unread, the node stops reading its input. */
 export const maxUnreadBytes: number = 64 * 1024 * 1024;
@@ -36,65 +38,70 @@ export class LineWriter implements MessageSink {
   readonly #stream: Writable;
   readonly #write: (lines: Buffer, taken?: () => void) => void;
   readonly #onLine: OnLine | null;
+  /** The stream's file descriptor, if lines may be written to it directly. */
+  readonly #fd: number | null;
   #lines = '';
-  /** The recipient and end offset of each buffered line. Recorded only if `onLine` is set. */
-  #ends: { readonly dest: string; readonly end: number }[] = [];
-  #isFlushDue = false;
+  #bytes = 0;
 
-  constructor(stream: Writable, onLine: OnLine | null) {
+  constructor(stream: Writable, onLine: OnLine | null, fd: number | null = null) {
     this.#stream = stream;
     this.#onLine = onLine;
+    this.#fd = fd;
     // Bind `write` now, because `lineWriterTo` may later redirect `process.stdout.write` to stderr.
     this.#write = stream.write.bind(stream);
   }
 
-  /** The size of the buffered output. Lines not yet passed to the stream are counted in characters, not bytes. */
   get bufferedBytes(): number {
-    return this.#lines.length + this.#stream.writableLength;
+    return this.#bytes + this.#stream.writableLength;
   }
 
   push(message: MaelstromMessage): void {
     if (this.#stream.writableLength > maxBufferedBytes) return;
-    this.#lines += `{${membersOf(message)}\n`;
-    if (this.#onLine !== null) this.#ends.push({ dest: message.dest, end: this.#lines.length });
-    if (this.#lines.length >= flushThresholdChars) return this.#writeLines();
-    if (this.#isFlushDue) return;
-    this.#isFlushDue = true;
-    inNextTurn(() => this.flush());
+    const line = `${stringifyJson(message)}\n`;
+    const bytes = Buffer.byteLength(line);
+    if (this.#bytes === 0) inMicrotask(this.#writeLines);
+    this.#lines += line;
+    this.#bytes += bytes;
+    this.#onLine?.(message.dest, bytes);
+    if (this.#bytes >= flushThresholdBytes) this.#writeLines();
   }
 
   flush(taken?: () => void): void {
-    this.#isFlushDue = false;
     this.#writeLines();
     if (taken !== undefined) this.#write(Buffer.alloc(0), taken);
   }
 
-  #writeLines(): void {
-    if (this.#lines === '') return;
+  readonly #writeLines = (): void => {
     const lines = this.#lines;
+    const bytes = this.#bytes;
+    if (bytes === 0) return;
     this.#lines = '';
+    this.#bytes = 0;
+    const written = this.#writeDirectly(lines);
     // Write a Buffer. If the reader is slow, V8 would keep a queued string as a rope of many small allocations.
-    const bytes = Buffer.from(lines);
-    if (this.#onLine !== null) this.#reportSizes(this.#onLine, lines, bytes.length);
-    this.#write(bytes);
-  }
+    if (written < bytes) this.#write(Buffer.from(lines).subarray(written));
+  };
 
-  /** Reports the size of each line. If all text is ASCII, each character is one byte. */
-  #reportSizes(onLine: OnLine, lines: string, bytes: number): void {
-    const ends = this.#ends;
-    this.#ends = [];
-    const isAscii = bytes === lines.length;
-    let start = 0;
-    for (const { dest, end } of ends) {
-      onLine(dest, isAscii ? end - start : Buffer.byteLength(lines.slice(start, end)));
-      start = end;
+  /**
+   * Bypasses the stream while it has nothing queued, which saves about a tenth of a node's CPU time. Returns the number
+   * of bytes that the pipe has taken.
+   */
+  #writeDirectly(lines: string): number {
+    if (this.#fd === null || this.#stream.writableLength > 0) return 0;
+    try {
+      return writeSync(this.#fd, lines);
+    } catch {
+      // The stream waits for a full pipe, and reports any other error.
+      return 0;
     }
   }
 }
 
 /** Creates a writer for `output`. If it uses stdout, the default, other writes to stdout are redirected to stderr. */
 export function lineWriterTo(output: Writable | undefined, onLine: OnLine | null): LineWriter {
-  const writer = new LineWriter(output ?? process.stdout, onLine);
-  if (output === undefined) process.stdout.write = process.stderr.write.bind(process.stderr);
+  if (output !== undefined) return new LineWriter(output, onLine);
+  const { stdout, stderr } = process;
+  const writer = new LineWriter(stdout, onLine, stdout.isTTY ? null : (stdout.fd ?? null));
+  stdout.write = stderr.write.bind(stderr);
   return writer;
 }

@@ -5,11 +5,12 @@
 
 import { randomInt } from 'node:crypto';
 import { messageOf } from '../common/message-of.ts';
+import { type Batch, inBatches, parseBatch } from '../machine/batches.ts';
 import { EncodedSnapshots } from '../machine/encoded-snapshots.ts';
 import { jsonFormat } from '../machine/json-format.ts';
 import type { StateMachine } from '../machine/machine.ts';
 import type { MachineKit } from '../machine/machine-kit.ts';
-import { SessionMachine } from '../machine/sessions.ts';
+import { resultOverheadBytes, SessionMachine } from '../machine/sessions.ts';
 import { asNodeId, membershipOf, type Settings } from '../raft/index.ts';
 import { estimateRoundTrip } from '../raft/timing/adaptive-timeout.ts';
 import {
@@ -18,13 +19,16 @@ import {
   type Outcome,
   Replica,
   realClock,
+  type WireFormat,
 } from '../replica/index.ts';
+import { defaultMaxOpenRequests } from '../replica/replica-options.ts';
 import { checkedSizeOf, sizeOf } from './command-size.ts';
 import { errorCodes, RpcError } from './errors.ts';
+import { GroupCommit } from './group-commit.ts';
 import type { MaelstromNode } from './node.ts';
 import { type ServeOptions, settingsOf } from './serve-options.ts';
+import type { OpenedStore } from './stored-workload.ts';
 import { PeerTransport } from './transport/peer-transport.ts';
-import type { OpenedStore } from './workload-store.ts';
 
 /** The interface through which request handlers use Raft. */
 export interface RaftService<Command, Query, Result> {
@@ -45,10 +49,13 @@ export interface ReplicationOptions<Command, Query, Result, Machine>
 }
 
 interface RunningReplica<Command, Query, Result, Machine> {
-  readonly replica: Replica<Command, Query, Result>;
+  readonly replica: Replica<Batch<Command>, Batch<Query>, Batch<Result>>;
   readonly machine: Machine;
   readonly settings: Settings;
 }
+
+/** The leader does not send larger results back to a follower, which takes them from its own state machine. */
+const maxResponseBytes = 1024 * 1024;
 
 export class ReplicatedMachine<
   Command,
@@ -61,7 +68,9 @@ export class ReplicatedMachine<
   readonly #node: MaelstromNode;
   readonly #kit: MachineKit<Command, Query, Result, Snapshot, Machine>;
   readonly #options: ReplicationOptions<Command, Query, Result, Machine>;
-  readonly #peers: PeerTransport<Command, Result>;
+  readonly #peers: PeerTransport<Batch<Command>, Batch<Result>>;
+  readonly #commands: GroupCommit<Command, Result>;
+  readonly #queries: GroupCommit<Query, Result>;
   #running: RunningReplica<Command, Query, Result, Machine> | null = null;
 
   /** @param kit creates the state machine, and parses its commands, results and snapshots */
@@ -73,14 +82,29 @@ export class ReplicatedMachine<
     this.#node = node;
     this.#kit = kit;
     this.#options = options;
-    this.#peers = new PeerTransport(node, kit, options);
+    const { clock = realClock } = options;
+    this.#peers = new PeerTransport(node, batchWireFormat(kit), options);
+    this.#commands = new GroupCommit(clock, (command, timeoutMs, bytes) =>
+      this.#requireRunning().replica.submit({ kind: 'command', command }, timeoutMs, bytes),
+    );
+    this.#queries = new GroupCommit(clock, (query, timeoutMs) =>
+      this.#requireRunning().replica.submit({ kind: 'query', query }, timeoutMs),
+    );
+    // The batches must reach the core before it is drained, so that they share a message with the forwarded ones.
+    node.afterInput(() => {
+      this.#commands.flush();
+      this.#queries.flush();
+    });
     node.onInit(() => this.#start());
     node.onEnd(() => this.#running?.replica.stop());
   }
 
   submit(operation: Operation<Command, Query>, timeoutMs: number): Promise<Outcome<Result>> {
-    const bytes = operation.kind === 'command' ? checkedSizeOf(operation.command) : 0;
-    return this.#requireRunning().replica.submit(operation, timeoutMs, bytes);
+    this.#requireRunning();
+    if (this.#commands.size + this.#queries.size >= defaultMaxOpenRequests)
+      return Promise.resolve({ kind: 'refused', reason: 'overloaded' });
+    if (operation.kind === 'query') return this.#queries.add(operation.query, timeoutMs, 0);
+    return this.#commands.add(operation.command, timeoutMs, checkedSizeOf(operation.command));
   }
 
   queryLocally(query: Query): Result {
@@ -110,7 +134,7 @@ export class ReplicatedMachine<
     const settings = settingsOf(nodeIds.length, this.#options);
     const machine = this.#kit.create();
     const sessions = this.#withSessions(machine);
-    const replica = await Replica.start<Command, Query, Result>({
+    const replica = await Replica.start({
       id: asNodeId(id),
       membership: membershipOf(nodeIds.map(asNodeId)),
       machine: sessions,
@@ -120,6 +144,7 @@ export class ReplicatedMachine<
       seed,
       settings,
       sizeOf,
+      isLargeResult: (results) => this.#sizeOfResults(results) > maxResponseBytes,
       clock,
       tickMs,
       observer,
@@ -133,15 +158,23 @@ export class ReplicatedMachine<
   }
 
   /** Sessions deduplicate commands, so that the replica can retry them. (Dissertation 6.3) */
-  #withSessions(machine: Machine): SessionMachine<Command, Query, Result> {
+  #withSessions(machine: Machine): SessionMachine<Batch<Command>, Batch<Query>, Batch<Result>> {
     const kit = this.#kit;
     const { wrapMachine = (inner) => inner, sessionLimits = {} } = this.#options;
+    if (machine.files ?? machine.prepare ?? machine.prepareQuery)
+      throw new TypeError('a machine with files, prepare or prepareQuery needs startNode');
     const encoded = new EncodedSnapshots<Command, Query, Result, Snapshot>(machine, kit.snapshots);
-    return new SessionMachine(wrapMachine(encoded), {
-      sizeOf: (result) => kit.sizeOfResult(result),
-      results: jsonFormat((value) => kit.parseResult(value)),
+    return new SessionMachine(inBatches(wrapMachine(encoded)), {
+      sizeOf: (results) => this.#sizeOfResults(results),
+      results: jsonFormat(batchWireFormat(kit).parseResult),
       limits: sessionLimits,
     });
+  }
+
+  #sizeOfResults({ $batch: results }: Batch<Result>): number {
+    let bytes = resultOverheadBytes * (results.length - 1);
+    for (const result of results) bytes += this.#kit.sizeOfResult(result);
+    return bytes;
   }
 
   #requireRunning(): RunningReplica<Command, Query, Result, Machine> {
@@ -149,4 +182,15 @@ export class ReplicatedMachine<
       throw new RpcError(errorCodes.temporarilyUnavailable, 'the node is still starting');
     return this.#running;
   }
+}
+
+export function batchWireFormat<Command, Result>(
+  kit: WireFormat<Command, Result>,
+): WireFormat<Batch<Command>, Batch<Result>> {
+  const parseCommand = (value: unknown): Command => kit.parseCommand(value);
+  const parseResult = (value: unknown): Result => kit.parseResult(value);
+  return {
+    parseCommand: (value) => parseBatch(value, parseCommand),
+    parseResult: (value) => parseBatch(value, parseResult),
+  };
 }

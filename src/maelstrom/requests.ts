@@ -8,29 +8,13 @@ import type { WorkloadObserver } from './observer.ts';
 import { outcomeReply } from './outcome-reply.ts';
 import type { Deadlines } from './quirks/deadlines.ts';
 import type { RaftService } from './replicated-machine.ts';
-import type { RequestType, Workload } from './workload.ts';
+import type { Workload } from './workload.ts';
 import { createWorkloadHinter } from './wrong-workload.ts';
 
 export interface RequestOptions {
   readonly deadlines: Deadlines;
   readonly observer: Pick<WorkloadObserver, 'onRequest' | 'onReply'>;
   readonly clock?: Clock;
-}
-
-/** Answers one request. workloads/lin-kv.ts has `toOperation` and `toReply` for read, write and cas. */
-async function serveRequest<Command, Query, Result>(
-  body: Body,
-  request: RequestType<Command, Query, Result>,
-  raft: RaftService<Command, Query, Result>,
-  timeoutMs: number,
-): Promise<Reply> {
-  const operation = request.toOperation(body);
-  // Some requests, such as `topology` and `echo`, are answered locally without consensus.
-  if (operation.kind === 'nothing') return operation.reply;
-  if (operation.kind === 'ownQuery')
-    return request.toReply(raft.queryLocally(operation.query), body);
-  const outcome = await raft.submit(operation, timeoutMs);
-  return outcomeReply(outcome, (result) => request.toReply(result, body));
 }
 
 /** Registers a handler for each of the workload's request types. Requests and replies are reported to `observer`. */
@@ -50,12 +34,17 @@ export function handleRequests<Command, Query, Result>(
         observer.onReply?.(type, code, clock.now() - startMs);
       observer.onRequest?.(type);
       try {
-        const reply = await serveRequest(
-          body,
-          request,
-          raft,
-          deadlines.timeoutMs(raft.roundTripMs),
-        );
+        // workloads/lin-kv.ts has `toOperation` and `toReply` for read, write and cas.
+        const operation = request.toOperation(body);
+        const toReply = (result: Result): Reply => request.toReply(result, body);
+        let reply: Reply;
+        // Some requests, such as `topology` and `echo`, are answered locally without consensus.
+        if (operation.kind === 'nothing') reply = operation.reply;
+        else if (operation.kind === 'ownQuery') reply = toReply(raft.queryLocally(operation.query));
+        else {
+          const outcome = await raft.submit(operation, deadlines.timeoutMs(raft.roundTripMs));
+          reply = outcomeReply(outcome, toReply);
+        }
         report(reply.type === 'error' ? Number(reply['code']) : null);
         return reply;
       } catch (error) {

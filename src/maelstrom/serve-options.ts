@@ -2,20 +2,20 @@
 
 import { checkOptionTypes, type OptionKinds } from '../common/options.ts';
 import type { StateMachine } from '../machine/machine.ts';
-import type { SessionCommand } from '../machine/session-command.ts';
 import type { SessionLimits } from '../machine/sessions.ts';
 import type { LogStore } from '../persistence/log-store.ts';
 import { defaultSettings, type Settings, settingsForSize } from '../raft/index.ts';
 import type { Clock } from '../replica/clock.ts';
 import type { WorkloadObserver } from './observer.ts';
+import type { Logged } from './stored-workload.ts';
 
 /** How a node runs a workload: its store, its time limits, and its observer. */
 export interface ServeOptions<Command, Query, Result, Machine> {
   /**
    * Creates the log store. By default, a node in a test uses temporary files, which survive when its process is killed.
-   * Outside a test, it keeps the log in memory.
+   * Outside a test, it keeps the log in memory. The command of each log entry is a batch of the workload's commands.
    */
-  readonly createStore?: () => LogStore<SessionCommand<Command>>;
+  readonly createStore?: () => LogStore<Logged<Command>>;
   /** The random seed for the whole cluster. Each node derives its own seed from it. */
   readonly seed: number;
   /**

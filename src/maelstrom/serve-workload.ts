@@ -11,8 +11,8 @@ import { storeForRun, useCustomStore } from './quirks/run-store.ts';
 import { ReplicatedMachine } from './replicated-machine.ts';
 import { handleRequests } from './requests.ts';
 import { checkServeOptions, type ServeOptions } from './serve-options.ts';
+import type { OpenedStore } from './stored-workload.ts';
 import type { Workload } from './workload.ts';
-import type { OpenedStore } from './workload-store.ts';
 
 /** Sets up `node` to serve a workload, replicated with Raft. Call this before `node.run()`. */
 export function serveWorkload<

@@ -252,8 +252,7 @@ export class FileStore<Command> implements LogStore<Command> {
   }
 
   #scheduleWork(): void {
-    if (this.#options.disk.neverSyncs === true) this.#work();
-    else deferToWritePhase(() => this.#work(), inMicrotask);
+    deferToWritePhase(() => this.#work(), inMicrotask);
   }
 
   #work(): void {

@@ -16,12 +16,15 @@ class Sender {
   #attempts = 0;
 
   constructor(clusterSize = 5, electionTimeoutMs = 1000) {
-    const send = ({ kind }: { readonly kind: string }): void => {
+    const sendBatch = (messages: readonly { readonly kind: string }[]): void => {
       const nowMs = this.clock.now();
-      this.batches.set(nowMs, [...(this.batches.get(nowMs) ?? []), kind]);
+      this.batches.set(nowMs, [
+        ...(this.batches.get(nowMs) ?? []),
+        ...messages.map(({ kind }) => kind),
+      ]);
     };
     this.#transport = new BatchingTransport(
-      { send, reaches: () => true, stop() {} },
+      { sendBatch, reaches: () => true, stop() {} },
       { clock: this.clock, clusterSize, electionTimeoutMs: () => electionTimeoutMs },
     );
   }
@@ -106,6 +109,20 @@ test('acknowledgements, elections and snapshots never wait, and take queued mess
     sender.send(kind);
     await sender.clock.advance(0);
     assert.deepEqual(sender.batches.get(2), ['forwardRequest', kind]);
+  }
+});
+
+test("a leader's response to a follower waits for an unanswered append only in a large cluster", async () => {
+  for (const [size, sentMs] of [
+    [7, 1],
+    [8, 7],
+  ] as const) {
+    const sender = new Sender(size);
+    sender.send('appendRequest', { prevIndex: 0, entries: [] });
+    await sender.clock.advance(1);
+    sender.send('forwardResponse');
+    await sender.clock.advance(100);
+    assert.deepEqual(sender.times, [0, sentMs]);
   }
 });
 

@@ -1,10 +1,9 @@
-/** Tests how `Bundler` bundles several peer messages into one Maelstrom message. */
+/** Tests how `sendBundled` bundles several peer messages into one Maelstrom message. */
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { VirtualClock } from '../../src/lab/model/time/virtual-clock.ts';
 import type { Body } from '../../src/maelstrom/message.ts';
-import { Bundler } from '../../src/maelstrom/transport/bundling.ts';
+import { sendBundled } from '../../src/maelstrom/transport/bundling.ts';
 import { bundleBody, parsePackets } from '../../src/maelstrom/transport/peer-packets.ts';
 
 const small: Body = { type: 'word' };
@@ -12,32 +11,22 @@ const small: Body = { type: 'word' };
 const payloads = (body: Body): unknown[] =>
   parsePackets(body).map((packet) => packet.kind === 'direct' && packet.payload);
 
-function createBundler(): {
-  readonly clock: VirtualClock;
-  readonly bundler: Bundler;
-  readonly sent: Body[];
-} {
-  const clock = new VirtualClock();
+function bundled(bodies: readonly Body[], receivers: readonly string[] = []): Body[] {
   const sent: Body[] = [];
-  const bundler = new Bundler({ clock, send: (_to, body) => sent.push(body) });
-  return { clock, bundler, sent };
+  const packets = bodies.map((body, at) => ({ to: receivers[at] ?? 'n2', body }));
+  sendBundled(packets, (_to, body) => sent.push(body));
+  return sent;
 }
 
-test('peer messages of one event loop turn are bundled, and a single one is sent unwrapped', async () => {
-  const { clock, bundler, sent } = createBundler();
-  bundler.send('n2', small);
-  await clock.advance(1);
-  for (let count = 0; count < 3; count++) bundler.send('n2', small);
-  await clock.advance(1);
+test('consecutive packets for one node are bundled, and a single one is sent unwrapped', () => {
+  const sent = bundled([small, small, small, small], ['n1']);
   assert.deepEqual(sent.map(payloads), [[small], [small, small, small]]);
   assert.equal(sent[0], small);
 });
 
-test('a large peer message is not bundled', async () => {
-  const { clock, bundler, sent } = createBundler();
+test('a large peer message is not bundled', () => {
   const large = { type: 'word', text: 'x'.repeat(1024 * 1024) };
-  for (const body of [small, large, large, small, small]) bundler.send('n2', body);
-  await clock.advance(1);
+  const sent = bundled([small, large, large, small, small]);
   assert.deepEqual(sent.map(payloads), [[small], [large], [large], [small, small]]);
   assert.deepEqual(sent.slice(0, 3), [small, large, large]);
 });
@@ -61,7 +50,7 @@ test('an append with several entries is encoded as one string, which is cheaper 
 });
 
 test('a bundle with malformed parts is rejected', () => {
-  for (const parts of [undefined, [], '', '[', '{}', "['x']", "[{'type':'bundle'}]"]) {
+  for (const parts of [undefined, [], '', '[', '{}', '["x"]', '[{"type":"bundle"}]']) {
     const body = { type: 'bundle', ...(parts === undefined ? {} : { parts }) };
     assert.throws(() => parsePackets(body), /part|bundle/, String(parts));
   }

@@ -6,8 +6,8 @@ import { settled, VirtualClock } from '../../src/lab/model/time/virtual-clock.ts
 import type { Body, MaelstromMessage } from '../../src/maelstrom/message.ts';
 import { MaelstromNode } from '../../src/maelstrom/node.ts';
 import { serveWorkload } from '../../src/maelstrom/serve-workload.ts';
-import { workloads } from '../../src/maelstrom/workloads/index.ts';
 import { MemoryStore } from '../../src/persistence/memory.ts';
+import { workloads } from './workloads/all.ts';
 import { workloadNamed } from './workloads/workload-cluster.ts';
 
 /** Requests, with the workloads whose clients send them. */

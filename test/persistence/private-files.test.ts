@@ -5,7 +5,6 @@ import { chmodSync, mkdtempSync, readdirSync, rmSync, statSync, writeFileSync } 
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
-import { unsyncedDisk } from '../../src/persistence/disk/unsynced-disk.ts';
 import { type Disk, FileStore, nodeDisk } from '../../src/persistence/index.ts';
 import { textFormat } from './text-commands.ts';
 
@@ -25,14 +24,12 @@ async function openAndClose(disk: Disk): Promise<void> {
   await store.close();
 }
 
-for (const diskOf of [nodeDisk, unsyncedDisk]) {
-  test(`${diskOf.name} creates a private directory and private files`, async (t) => {
-    const path = join(tempDirectory(t), 'parent', 'data');
-    await openAndClose(diskOf(path));
-    assert.equal(modeOf(path), 0o700);
-    for (const name of readdirSync(path)) assert.equal(modeOf(path, name), 0o600, name);
-  });
-}
+test('nodeDisk creates a private directory and private files', async (t) => {
+  const path = join(tempDirectory(t), 'parent', 'data');
+  await openAndClose(nodeDisk(path));
+  assert.equal(modeOf(path), 0o700);
+  for (const name of readdirSync(path)) assert.equal(modeOf(path, name), 0o600, name);
+});
 
 test('opening a store makes its world-readable files private, and leaves other files alone', async (t) => {
   const path = tempDirectory(t);

@@ -4,14 +4,11 @@ import { randomInt } from 'node:crypto';
 import { exitStatus, UsageError } from '../../cli/exit-status.ts';
 import { choiceFlag, integerFlag, parseFlags } from '../../cli/flags.ts';
 import { version } from '../../common/version.ts';
-import type { AnyWorkload } from '../workload.ts';
-import { workloads } from '../workloads/index.ts';
+import { workloadNames as names } from '../workloads/index.ts';
 import type { TraceConfig } from './node-trace.ts';
 
 /** The name of the executable. `lin-kv` always runs the lin-kv state machine; `raft-node` needs `--machine`. */
 export type NodeProgram = 'raft-node' | 'lin-kv';
-
-const names = workloads.map(({ name }) => name).sort();
 
 const raftNodeHelp = `Usage: raft-node --machine NAME [flags]
 
@@ -75,7 +72,8 @@ start by hand keeps them in memory.
 `;
 
 export interface NodeFlags {
-  readonly workload: AnyWorkload;
+  /** The name of the workload to serve. */
+  readonly machine: string;
   /** The data directory, or null if none was specified. */
   readonly dataDir: string | null;
   readonly isInMemory: boolean;
@@ -143,7 +141,7 @@ export function parseNodeFlags(
     const help = program === 'raft-node' ? raftNodeHelp : linKvHelp;
     return values.help ? help + flagsHelp : `${program} of raftwright ${version}\n`;
   }
-  const workload = workloadOf(program, values.machine);
+  const machine = machineOf(program, values.machine);
   const port = values['metrics-port'] ?? env['RAFTWRIGHT_METRICS_PORT'] ?? '';
   const targets = values['metrics-targets'] ?? env['RAFTWRIGHT_METRICS_TARGETS'] ?? '';
   if (values['metrics-targets'] === '')
@@ -162,7 +160,7 @@ export function parseNodeFlags(
     throw new UsageError('--in-memory and --data-dir are mutually exclusive');
   }
   return {
-    workload,
+    machine,
     dataDir: dataDir === '' || isInMemory ? null : dataDir,
     isInMemory,
     leaseReads: values['lease-reads'],
@@ -178,14 +176,13 @@ export function parseNodeFlags(
   };
 }
 
-function workloadOf(program: NodeProgram, machineFlag: string | undefined): AnyWorkload {
+function machineOf(program: NodeProgram, machineFlag: string | undefined): string {
   if (program === 'lin-kv' && machineFlag !== undefined) {
     throw new UsageError('--machine is only supported by raft-node, not by lin-kv');
   }
   const name = program === 'lin-kv' ? program : machineFlag;
   if (name === undefined) throw new UsageError(`--machine is required: one of ${names.join(', ')}`);
-  const found = workloads.find((workload) => workload.name === name);
-  if (found !== undefined) return found;
+  if (names.includes(name)) return name;
   throw new UsageError(`--machine must be one of ${names.join(', ')}; not ${JSON.stringify(name)}`);
 }
 

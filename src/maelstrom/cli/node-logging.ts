@@ -5,15 +5,14 @@ import type { WorkloadObserver } from '../observer.ts';
 import type { TestRun } from '../quirks/test-run.ts';
 import { joinHooks } from './join-hooks.ts';
 import type { NodeFlags } from './node-flags.ts';
-import { withTrace } from './node-trace.ts';
 
 /** Extends `observer` to log role changes and failures to stderr, and to write the `--trace` file. */
-export function withLogging(
+export async function withLogging(
   observer: WorkloadObserver,
   node: MaelstromNode,
   { trace }: NodeFlags,
   run: TestRun,
-): WorkloadObserver {
+): Promise<WorkloadObserver> {
   const logging = joinHooks(observer, {
     onRoleChange({ role, term, leader, reason }) {
       const leaderText = leader === null ? 'no leader' : `leader ${leader}`;
@@ -24,5 +23,7 @@ export function withLogging(
     onMalformedPeerMessage: (from, problem) =>
       node.log(`dropped a message from ${from}: ${problem}`),
   });
-  return trace === null ? logging : withTrace(node, trace, logging, run.id);
+  if (trace === null) return logging;
+  const { withTrace } = await import('./node-trace.ts');
+  return withTrace(node, trace, logging, run.id);
 }

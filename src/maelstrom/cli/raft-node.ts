@@ -11,6 +11,7 @@ import { actsLikeMaelstrom } from '../quirks/launcher.ts';
 import { findTestRun } from '../quirks/test-run.ts';
 import { ReplicatedMachine } from '../replicated-machine.ts';
 import { handleRequests } from '../requests.ts';
+import { loadWorkload } from '../workloads/index.ts';
 import { type NodeFlags, type NodeProgram, runWithFlags } from './node-flags.ts';
 import { withLogging } from './node-logging.ts';
 import { openStore } from './node-store.ts';
@@ -21,20 +22,21 @@ export function main(program: NodeProgram, args: readonly string[]): Promise<voi
 }
 
 async function serve(flags: NodeFlags): Promise<void> {
-  const { workload, seed, leaseReads, snapshotEntries, requestTimeoutMs } = flags;
+  const workload = await loadWorkload(flags.machine);
+  const { seed, leaseReads, snapshotEntries, requestTimeoutMs } = flags;
   const run = findTestRun();
   const isUnderMaelstrom = actsLikeMaelstrom(run.launcher);
   const deadlines = new Deadlines(workload.name, { requestTimeoutMs, isUnderMaelstrom });
-  const metrics = await createMetrics(flags, run);
+  const metrics = await createMetrics(flags, workload, run);
 
   // The JSON loop on stdin and stdout.
   const node = new MaelstromNode({ observer: metrics.node, maxDrainMs: deadlines.maxDrainMs });
-  const observer = withLogging(metrics.workload, node, flags, run);
+  const observer = await withLogging(metrics.workload, node, flags, run);
   node.onInit(() => optimizeEarlyIfSmall(node.nodeIds.length));
 
   // Raft, with the workload's state machine injected. For lin-kv, that is a key-value map.
   const raft = new ReplicatedMachine(node, workload.machine, {
-    openStore: () => openStore(node, flags, run, metrics.wal),
+    openStore: () => openStore(node, workload, flags, run, metrics.wal),
     seed,
     leaseReads,
     snapshotEntries,

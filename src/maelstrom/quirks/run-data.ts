@@ -51,7 +51,7 @@ export function createNodeData(run: Run, node: string): string {
   const earlier = testsIn(directory);
   for (const { name, pid } of earlier) if (!processExists(pid)) removeData(join(directory, name));
   const path = join(directory, `${(earlier.at(-1)?.number ?? 0) + 1}-${process.pid}`);
-  mkdirSync(path, { recursive: true });
+  mkdirSync(path, { recursive: true, mode: 0o700 });
   return path;
 }
 

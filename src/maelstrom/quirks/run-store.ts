@@ -11,17 +11,21 @@ import { createHash } from 'node:crypto';
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { messageOf } from '../../common/message-of.ts';
-import type { SessionCommand } from '../../machine/session-command.ts';
-import { unsyncedDisk } from '../../persistence/disk/unsynced-disk.ts';
-import type { FileStore } from '../../persistence/file-store.ts';
-import { identityFile } from '../../persistence/identity.ts';
+import { DirectoryLock } from '../../persistence/disk/directory-lock.ts';
 import type { LogStore } from '../../persistence/log-store.ts';
 import { MemoryStore } from '../../persistence/memory.ts';
-import { withLoadMethods } from '../../persistence/with-load-methods.ts';
 import { errorCodes, RpcError } from '../errors.ts';
 import type { MaelstromNode } from '../node.ts';
-import { type OpenedStore, type StoredWorkload, workloadStore } from '../workload-store.ts';
+import {
+  clusterName,
+  type Logged,
+  type OpenedStore,
+  parseLogged,
+  type StoredWorkload,
+  withLockRetry,
+} from '../stored-workload.ts';
 import { startTimeOf } from './ancestors.ts';
+import { Journal } from './journal.ts';
 import { isTestHarness, type Launcher } from './launcher.ts';
 import {
   createNodeData,
@@ -35,8 +39,10 @@ import {
 } from './run-data.ts';
 import type { TestRun } from './test-run.ts';
 
-/** The WAL segment size. It is small because segments are preallocated and most test runs write little. */
-const segmentBytes = 1024 * 1024;
+const journalFile = 'journal';
+
+/** Version 0.7.0 and earlier kept a `FileStore` instead of a journal. This is one of its files. */
+const fileStoreIdentity = 'store.json';
 
 /**
  * Opens the node's log store in the test run's temporary directory, or in memory if the node was started by hand.
@@ -75,7 +81,7 @@ export async function storeForRun<Command>(
 /** Uses a log store supplied by the caller. Warns if it is in memory and the node has restarted, losing its state. */
 export function useCustomStore<Command>(
   node: MaelstromNode,
-  store: LogStore<SessionCommand<Command>>,
+  store: LogStore<Logged<Command>>,
   launcher: Launcher | null,
 ): OpenedStore<Command> {
   if (store instanceof MemoryStore && isKnownRestart(node, launcher)) {
@@ -108,10 +114,11 @@ async function storeInFiles<Command>(
   if (found === null) removeEndedRuns();
   else markRunning(found);
   const path = found ?? createNodeData(run, owner);
-  const files = workloadStore(node, workload, { disk: unsyncedDisk(path), segmentBytes });
-  const store = found === null ? await initializeStore(files, path) : files;
-  node.log(`data in ${path}`);
-  node.onEnd(() => void files.close().catch(() => {}));
+  const store = await openFiles(node, workload, path).catch((error) => {
+    if (found === null) removeData(path);
+    // Data that exists must never be replaced by memory.
+    throw found === null ? error : refusal(node, messageOf(error));
+  });
   // Each pipeline of a script is an independent run, but a program may close the input in order to restart the node.
   if (kind === 'script') atEndOfInput(node, () => removeData(path));
   if (kind === 'program') atEndOfInput(node, () => markEnded(path));
@@ -153,7 +160,10 @@ function findEarlierData(
   owner: string,
 ): string | null {
   const path = findNodeData(run, owner);
-  if (path === null || !existsSync(join(path, identityFile))) {
+  if (
+    path === null ||
+    ![journalFile, fileStoreIdentity].some((name) => existsSync(join(path, name)))
+  ) {
     if (!isKnownRestart(node, launcher)) return null;
     throw new Error(`no data found for the run started by process ${run.launcherPid}`);
   }
@@ -169,18 +179,23 @@ function findEarlierData(
   );
 }
 
-/** Creates the log store's files immediately, so that the node can still fall back to memory if creation fails. */
-async function initializeStore<Command>(
-  store: FileStore<Command>,
+async function openFiles<Command>(
+  node: MaelstromNode,
+  workload: StoredWorkload<Command>,
   path: string,
-): Promise<LogStore<Command>> {
-  try {
-    const empty = await store.load();
-    return withLoadMethods(store, { load: async () => empty });
-  } catch (error) {
-    removeData(path);
-    throw error;
-  }
+): Promise<LogStore<Logged<Command>>> {
+  if (existsSync(join(path, fileStoreIdentity)))
+    return (await import('../workload-store.ts')).createFileStore(path, node, workload);
+  const lock = await withLockRetry(() => DirectoryLock.acquire(join(path, 'lock'), path));
+  node.onEnd(() => void lock.release().catch(() => {}));
+  const journal = new Journal({
+    file: join(path, journalFile),
+    owner: `${node.id} of ${clusterName(node.nodeIds, workload.name)}`,
+    parseCommand: (value) => parseLogged(value, workload.machine),
+  });
+  node.onEnd(() => journal.close());
+  node.log(`data in ${path}`);
+  return journal;
 }
 
 /**

@@ -21,7 +21,10 @@ import type {
 } from '../../replica/index.ts';
 import { answers, supersedes } from './message-pairs.ts';
 
-type InnerTransport<Command, Result> = Required<Omit<Transport<Command, Result>, 'measures'>>;
+interface InnerTransport<Command, Result>
+  extends Required<Pick<Transport<Command, Result>, 'reaches' | 'stop'>> {
+  sendBatch(messages: readonly PeerMessage<Command, Result>[]): void;
+}
 
 export interface BatchingOptions {
   readonly clock: Clock;
@@ -50,6 +53,8 @@ type Role =
   | 'broadcast'
   /** A follower's request on behalf of a client. */
   | 'request'
+  /** A leader's answer to a follower's request. In a large cluster it waits like a notice, and otherwise not at all. */
+  | 'answer'
   /** Waits for the next batch, but gets no response. */
   | 'notice'
   /** Leaves at once, with all queued messages. The leader waits for acknowledgements, and the other kinds are rare. */
@@ -60,8 +65,8 @@ const roleOf: { readonly [K in PeerMessageKind]: Role } = {
   heartbeatRequest: 'broadcast',
   forwardRequest: 'request',
   readIndexRequest: 'request',
-  forwardResponse: 'notice',
-  readIndexResponse: 'notice',
+  forwardResponse: 'answer',
+  readIndexResponse: 'answer',
   forwardQuestion: 'notice',
   commitHint: 'notice',
   appendResponse: 'urgent',
@@ -76,7 +81,7 @@ const roleOf: { readonly [K in PeerMessageKind]: Role } = {
   snapshotResponse: 'urgent',
 };
 
-/** Queues outgoing messages, and passes each peer's batch to the inner transport in one event loop turn. */
+/** Queues outgoing messages, and passes each peer's batch to the inner transport. */
 export class BatchingTransport<Command, Result> implements Transport<Command, Result> {
   readonly #inner: InnerTransport<Command, Result>;
   readonly #options: BatchingOptions;
@@ -143,8 +148,8 @@ class PeerQueue<Command, Result> {
 
   /** How long after the previous batch a message may leave. */
   #delayMs(role: Role): number {
-    if (role === 'urgent') return 0;
     const { clusterSize, electionTimeoutMs } = this.#options;
+    if (role === 'urgent' || (role === 'answer' && clusterSize <= smallClusterSize)) return 0;
     const delayMs = Math.max(
       delayPerBatchMs * (clusterSize - 1) * this.#unanswered.length,
       role === 'broadcast' ? broadcastDelayPerNodeMs * (clusterSize - smallClusterSize) : 0,
@@ -179,7 +184,7 @@ class PeerQueue<Command, Result> {
       this.#sentMs = this.#options.clock.now();
       if (this.#unanswered.push(request) > maxUnanswered) this.#unanswered.shift();
     }
-    for (const message of batch) this.#inner.send(message);
+    this.#inner.sendBatch(batch);
   };
 }
 

@@ -1,66 +1,39 @@
 /**
- * Maelstrom spends CPU time on each line, almost regardless of its length. So packets for the same
- * peer in one turn of the event loop are bundled into one line.
+ * Maelstrom spends CPU time on each line, almost regardless of its length. So the packets of one batch are bundled into
+ * one line.
  */
 
 import type { Fields } from '../../raft/parsing/fields.ts';
-import type { Clock } from '../../replica/index.ts';
 import type { Body } from '../message.ts';
 import { bundleBody } from './peer-packets.ts';
-
-export interface BundlerOptions {
-  readonly clock: Clock;
-  readonly send: (to: string, body: Body) => void;
-}
 
 /** The approximate maximum size of a bundle, in bytes. Larger packets are sent alone. */
 const maxBundleBytes = 256 * 1024;
 
-interface Link {
+/** A packet for the direct link with a node. */
+export interface Outgoing {
   readonly to: string;
-  bodies: Body[];
-  /** The estimated size of `bodies`. It is null for a single body, which is sent regardless of its size. */
-  bytes: number | null;
-  readonly flush: () => void;
+  readonly body: Body;
 }
 
-export class Bundler {
-  readonly #options: BundlerOptions;
-  readonly #links = new Map<string, Link>();
-
-  constructor(options: BundlerOptions) {
-    this.#options = options;
-  }
-
-  /** Queues a message body, to be bundled with others sent to the same node in this event loop iteration. */
-  send(to: string, body: Body): void {
-    const link = this.#linkTo(to);
-    const first = link.bodies[0];
-    if (first !== undefined) {
-      link.bytes =
-        (link.bytes ?? estimateJsonBytes(first, maxBundleBytes)) +
-        estimateJsonBytes(body, maxBundleBytes);
-      if (link.bytes > maxBundleBytes) this.#flush(link);
+/** Bundles each run of packets for the same node, and passes the bundles to `send` in order. */
+export function sendBundled(
+  packets: readonly Outgoing[],
+  send: (to: string, body: Body) => void,
+): void {
+  let bodies: Body[] = [];
+  let bytes = 0;
+  for (let at = 0; at < packets.length; at++) {
+    const { to, body } = packets[at] as Outgoing;
+    const next = packets[at + 1];
+    bodies.push(body);
+    if (next?.to === to) {
+      bytes += estimateJsonBytes(body, maxBundleBytes);
+      if (bytes + estimateJsonBytes(next.body, maxBundleBytes) <= maxBundleBytes) continue;
     }
-    if (link.bodies.length > 0) return void link.bodies.push(body);
-    link.bodies = [body];
-    this.#options.clock.defer(link.flush);
-  }
-
-  #linkTo(to: string): Link {
-    const known = this.#links.get(to);
-    if (known !== undefined) return known;
-    const link: Link = { to, bodies: [], bytes: null, flush: () => this.#flush(link) };
-    this.#links.set(to, link);
-    return link;
-  }
-
-  #flush(link: Link): void {
-    const { to, bodies } = link;
-    if (bodies.length === 0) return;
-    link.bodies = [];
-    link.bytes = null;
-    this.#options.send(to, bundleBody(bodies));
+    send(to, bundleBody(bodies));
+    bodies = [];
+    bytes = 0;
   }
 }
 

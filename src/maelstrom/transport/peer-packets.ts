@@ -3,11 +3,11 @@
  * (src/replica/relaying/packet-fields.ts), or one of several in a bundle:
  *
  * ```
- * {"type":"bundle","parts":"[{'type': …}, …]"}
+ * {"type":"bundle","parts":"[{\"type\": …}, …]"}
  * ```
  *
  * Maelstrom processes one long string much faster than many separate JSON values, so a bundle's packets are serialized
- * into one string. That string is JSON with " and ' swapped, which avoids escaping the quotes.
+ * into one string.
  */
 
 import { type Json, parseJson, stringifyJson } from '../../machine/json.ts';
@@ -23,9 +23,6 @@ export const packetTypes = ['relay', 'survey', 'bundle'] as const;
 /** The maximum number of parts in a bundle. No correct node sends more. */
 const maxBundleParts = 100_000;
 
-const doubleQuote = 0x22;
-const singleQuote = 0x27;
-
 /** The parts of a bundle. They become a string when the message is written as JSON. */
 export class BundledBodies {
   readonly bodies: readonly Body[];
@@ -35,7 +32,7 @@ export class BundledBodies {
   }
 
   toJSON(): string {
-    return swapQuotes(stringifyJson(this.bodies));
+    return stringifyJson(this.bodies);
   }
 }
 
@@ -50,22 +47,6 @@ function hasManyEntries(body: Body): boolean {
   if (body.type !== 'appendRequest') return false;
   const { entries } = body;
   return Array.isArray(entries) && entries.length > 1;
-}
-
-/**
- * Swaps double and single quotes. Applying the function twice restores the original text.
- *
- * It works on UTF-8 bytes, which is five times faster than string replacement. This is safe because quote bytes never
- * occur inside multi-byte characters, and serialized JSON has no lone surrogates, which UTF-8 cannot represent.
- */
-export function swapQuotes(text: string): string {
-  const bytes = Buffer.from(text);
-  for (let at = 0; at < bytes.length; at++) {
-    const byte = bytes[at];
-    if (byte === doubleQuote) bytes[at] = singleQuote;
-    else if (byte === singleQuote) bytes[at] = doubleQuote;
-  }
-  return bytes.toString();
 }
 
 /**
@@ -100,7 +81,7 @@ export function partsOf({ parts: text }: Body): readonly Json[] {
   if (typeof text !== 'string') throw malformed('parts is not a string');
   let parts: Json;
   try {
-    parts = parseJson(swapQuotes(text));
+    parts = parseJson(text);
   } catch (error) {
     throw malformed(`parts: ${(error as Error).message}`);
   }

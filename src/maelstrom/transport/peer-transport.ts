@@ -1,12 +1,9 @@
 /**
- * The transport between Maelstrom nodes. An outgoing message passes through three layers, and each wraps the next:
+ * The transport between Maelstrom nodes. An outgoing message waits in one queue, until its peer has answered the previous
+ * batch (batching.ts). The batch then leaves as one line (bundling.ts). If the direct link is broken, each of its messages
+ * first gets the route of a relay (replica/relaying).
  *
- *     BatchingTransport    holds messages while a response is outstanding       batching.ts
- *       RelayingTransport  routes around broken links                           replica/relaying
- *         Bundler          bundles each peer's packets into one line            bundling.ts
- *
- * An incoming message is unpacked, and passes through the layers in reverse. These layers are not part of Raft: to the
- * Raft core, they look like a network with delays.
+ * None of this is part of Raft: to the Raft core, it looks like a network with delays.
  */
 
 import type { SessionCommand, SessionResult } from '../../machine/session-command.ts';
@@ -16,6 +13,7 @@ import { asNodeId, createRandom } from '../../raft/index.ts';
 import { DirectTransport, type DirectTransportOptions } from '../../replica/direct-transport.ts';
 import {
   type Addressed,
+  type PeerMessageKind,
   parsePeerMessage,
   peerMessageKinds,
   RelayingTransport,
@@ -32,7 +30,7 @@ import type { Body } from '../message.ts';
 import type { MaelstromNode } from '../node.ts';
 import type { ServeOptions } from '../serve-options.ts';
 import { BatchingTransport } from './batching.ts';
-import { Bundler } from './bundling.ts';
+import { type Outgoing, sendBundled } from './bundling.ts';
 import { packetTypes, parsePackets } from './peer-packets.ts';
 
 type PeerOptions = Pick<
@@ -46,6 +44,8 @@ export class PeerTransport<Command, Result> {
   readonly #format: WireFormat<SessionCommand<Command>, SessionResult<Result>>;
   readonly #options: PeerOptions;
   #routing: Pick<RelayingTransport<Addressed, Body>, 'receive'> | null = null;
+  /** The packets that result from the batch that is being sent, or from the line that is being handled. */
+  #outgoing: Outgoing[] | null = null;
 
   constructor(node: MaelstromNode, format: WireFormat<Command, Result>, options: PeerOptions) {
     this.#node = node;
@@ -57,7 +57,7 @@ export class PeerTransport<Command, Result> {
   }
 
   /**
-   * Builds the transport from its batching, relaying and bundling layers. Call it after `init` has arrived.
+   * Creates the transport. Call it after `init` has arrived.
    *
    * @param replica returns the replica that receives incoming messages, or undefined until it has started
    */
@@ -84,7 +84,14 @@ export class PeerTransport<Command, Result> {
       : new DirectTransport(links);
     this.#routing = routing;
     const batching = new BatchingTransport<SessionCommand<Command>, SessionResult<Result>>(
-      routing,
+      {
+        sendBatch: (messages) =>
+          this.#bundling(() => {
+            for (const message of messages) routing.send(message);
+          }),
+        reaches: (peer) => routing.reaches(peer),
+        stop: () => routing.stop(),
+      },
       {
         clock,
         clusterSize: nodes.length,
@@ -98,12 +105,13 @@ export class PeerTransport<Command, Result> {
     deliver: (message: ReplicaMessage<Command, Result>) => void,
   ): DirectTransportOptions<ReplicaMessage<Command, Result>, Body> {
     const node = this.#node;
-    const { clock = realClock } = this.#options;
-    const bundler = new Bundler({ clock, send: (to, body) => node.send(to, body) });
     return {
-      sendOver(to, packet) {
+      sendOver: (to, packet) => {
         // Drop packets for unknown node IDs, because sending one makes Maelstrom stop reading this node's output.
-        if (node.nodeIds.includes(to)) bundler.send(to, packetFields(packet) as Body);
+        if (!node.nodeIds.includes(to)) return;
+        const body = packetFields(packet) as Body;
+        if (this.#outgoing === null) node.send(to, body);
+        else this.#outgoing.push({ to, body });
       },
       encode: (message) => jsonFieldsOf(message) as Body,
       decode: (from, body) => this.#decode(from, body),
@@ -111,11 +119,26 @@ export class PeerTransport<Command, Result> {
     };
   }
 
+  /** Runs `action`, and then sends its packets in as few lines as possible. */
+  #bundling(action: () => void): void {
+    const outgoing: Outgoing[] = [];
+    this.#outgoing = outgoing;
+    try {
+      action();
+    } finally {
+      this.#outgoing = null;
+      sendBundled(outgoing, (to, body) => this.#node.send(to, body));
+    }
+  }
+
   #receive(src: string, body: Body): undefined {
     const { id, nodeIds } = this.#node;
     try {
       if (src === id || !nodeIds.includes(src)) throw malformed('the sender is not a peer');
-      for (const packet of parsePackets(body)) this.#routing?.receive(asNodeId(src), packet);
+      // Packets for other nodes are passed on, and stay in one line.
+      this.#bundling(() => {
+        for (const packet of parsePackets(body)) this.#routing?.receive(asNodeId(src), packet);
+      });
     } catch (error) {
       this.#options.observer?.onMalformedPeerMessage?.(src, (error as Error).message);
       // Rethrow, so that the sender gets an error reply if its message has a `msg_id`. Peer messages never have one.
@@ -125,8 +148,9 @@ export class PeerTransport<Command, Result> {
 
   #decode(from: string, body: Body): ReplicaMessage<Command, Result> | null {
     try {
-      const kind = peerMessageKinds.find((known) => known === body.type);
-      if (kind === undefined) throw malformed(`unknown peer message type: ${body.type}`);
+      const kind = body.type as PeerMessageKind;
+      if (!peerMessageKinds.includes(kind))
+        throw malformed(`unknown peer message type: ${body.type}`);
       return parsePeerMessage(kind, from, this.#node.id, body, this.#format);
     } catch (error) {
       this.#options.observer?.onMalformedPeerMessage?.(from, (error as Error).message);

@@ -18,8 +18,6 @@ export interface Disk {
   readonly path: string;
   /** Returns a file's full path for error messages. Needed only if some files are stored outside `path`. */
   pathOf?(name: string): string;
-  /** True if this disk skips fsync, in which case the log store does not delay writes to batch them. Default: false. */
-  readonly neverSyncs?: boolean;
   /**
    * Creates the directory if necessary, and locks it for this process.
    *

@@ -6,8 +6,8 @@
 import { MaelstromNode } from '../../../src/maelstrom/node.ts';
 import { serveWorkload } from '../../../src/maelstrom/serve-workload.ts';
 import type { AnyWorkload } from '../../../src/maelstrom/workload.ts';
-import { workloads } from '../../../src/maelstrom/workloads/index.ts';
 import { MemoryStore } from '../../../src/persistence/memory.ts';
+import { workloads } from '../../maelstrom/workloads/all.ts';
 
 const correct = workloads.find(({ name }) => name === process.argv[2]);
 if (correct === undefined) throw new Error(`unknown workload "${process.argv[2]}"`);

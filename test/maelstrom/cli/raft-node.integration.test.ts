@@ -7,9 +7,9 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, type TestContext, test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { workloads } from '../../../src/maelstrom/workloads/index.ts';
 import { Child, longTimeoutFlags, newRun, repositoryFile, run } from '../../support/process.ts';
 import { deepUnless } from '../../support/tiers.ts';
+import { workloads } from '../workloads/all.ts';
 
 const bin = repositoryFile('bin/raft-node');
 const names = workloads.map(({ name }) => name);

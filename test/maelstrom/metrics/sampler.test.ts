@@ -31,6 +31,18 @@ async function sampledCluster(settings = defaultSettings) {
   return { cluster, samples, latest, story: eventSummary };
 }
 
+/** Sends writes a millisecond apart, so that each gets a log entry of its own. */
+async function writeSeparately(
+  cluster: VirtualCluster,
+  node: string,
+  count: number,
+): Promise<void> {
+  for (let value = 0; value < count; value++) {
+    void cluster.write(node, 1, value);
+    await cluster.clock.advance(1);
+  }
+}
+
 test('metric samples are taken twice a second, aligned to the wall clock, and can be parsed back', async () => {
   const { samples } = await sampledCluster();
   for (const nodeSamples of samples.values()) {
@@ -48,7 +60,7 @@ test("metric samples show that an isolated leader's uncommitted entries are late
   const old = cluster.leader;
   const { term, lastIndex } = latest(old);
   cluster.isolate(old);
-  for (let value = 0; value < 4; value++) void cluster.write(old, 1, value);
+  await writeSeparately(cluster, old, 4);
   await cluster.clock.advance(3000);
   const { leader } = cluster;
   assert.deepEqual(latest(old).log, [[term, 1, lastIndex + 4]]);
@@ -73,7 +85,7 @@ test('the event summary built from metric samples reports when a snapshot replac
   const [isolated = ''] = cluster.followers;
   cluster.isolate(isolated);
   await cluster.clock.advance(3000);
-  for (let value = 0; value < 30; value++) void cluster.write(cluster.leader, 1, value);
+  await writeSeparately(cluster, cluster.leader, 30);
   await cluster.clock.advance(3000);
   cluster.heal();
   await cluster.clock.advance(5000);

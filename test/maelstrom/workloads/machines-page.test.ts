@@ -3,8 +3,8 @@
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { test } from 'node:test';
-import { workloads } from '../../../src/maelstrom/workloads/index.ts';
 import { repositoryFile } from '../../support/process.ts';
+import { workloads } from './all.ts';
 
 const page = readFileSync(repositoryFile('docs/maelstrom/machines.md'), 'utf8');
 

@@ -4,8 +4,8 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { ExactNumber, type Json, stringifyJson } from '../../../src/machine/json.ts';
 import type { Body } from '../../../src/maelstrom/message.ts';
-import { workloads } from '../../../src/maelstrom/workloads/index.ts';
 import type { VirtualCluster } from '../virtual-cluster.ts';
+import { workloads } from './all.ts';
 import { startWorkload } from './workload-cluster.ts';
 
 /** Sends the requests round-robin, so that each reply comes from a different node. */

@@ -3,8 +3,8 @@
 import assert from 'node:assert/strict';
 import type { VirtualClock } from '../../../src/lab/model/time/virtual-clock.ts';
 import type { AnyWorkload } from '../../../src/maelstrom/workload.ts';
-import { workloads } from '../../../src/maelstrom/workloads/index.ts';
 import { type NodeExtras, VirtualCluster } from '../virtual-cluster.ts';
+import { workloads } from './all.ts';
 
 export function workloadNamed(name: string): AnyWorkload {
   const found = workloads.find((workload) => workload.name === name);

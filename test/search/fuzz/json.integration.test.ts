@@ -12,7 +12,6 @@ import {
   canonicalJson,
   ExactNumber,
   type Json,
-  JsonTexts,
   maxJsonDepth,
   parseJson,
   stringifyJson,
@@ -36,9 +35,6 @@ fuzz<string>({
   check(text) {
     const reference = outcomeOf(() => JSON.parse(text));
     const read = outcomeOf(() => parseJson(text));
-    const batch = new JsonTexts(`${text}\n${text}`);
-    const readInBatch = outcomeOf(() => parseJson(text, batch));
-    assert.deepEqual(readInBatch, read, 'parsing within a batch must give the same result');
     const checked = outcomeOf(() => readExactly(text));
     if (!reference.ok) {
       assert.ok(!checked.ok, 'the checker must reject invalid JSON');

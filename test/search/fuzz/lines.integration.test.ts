@@ -36,7 +36,7 @@ fuzz<Stream>({
   },
   check({ chunks }) {
     const lines: Line[] = [];
-    const reader = new LineReader(maxBytes, (line) => lines.push(withoutBatch(line)));
+    const reader = new LineReader(maxBytes, (line) => lines.push(line));
     for (const chunk of chunks) reader.push(Buffer.from(chunk));
     reader.end();
     assert.deepEqual(
@@ -46,11 +46,6 @@ fuzz<Stream>({
     );
   },
 });
-
-/** Detaches a line from the batch it was decoded in, because batches depend on chunk boundaries. */
-function withoutBatch(line: Line): Line {
-  return line.kind === 'faulty' ? line : { ...line, batch: null };
-}
 
 /** The reference implementation: splits a complete byte stream into lines. */
 function linesOf(bytes: Buffer): Line[] {
@@ -64,6 +59,6 @@ function linesOf(bytes: Buffer): Line[] {
       return { kind: 'faulty', fault: `${line.length} bytes long`, text: kept };
     }
     if (!isUtf8(line)) return { kind: 'faulty', fault: 'not UTF-8', text };
-    return { kind: 'text', text, bytes: line.length, batch: null };
+    return { kind: 'text', text, bytes: line.length };
   });
 }

@@ -7,13 +7,13 @@ import assert from 'node:assert/strict';
 import { type Json, parseJson, stringifyJson } from '../../../src/machine/json.ts';
 import { RpcError } from '../../../src/maelstrom/errors.ts';
 import type { Body } from '../../../src/maelstrom/message.ts';
-import { workloads } from '../../../src/maelstrom/workloads/index.ts';
 import { nextFraction, type Random } from '../../../src/raft/index.ts';
 import {
   type AnyKit,
   type MachineFixture,
   machineFixtures,
 } from '../../machine/random-operations.ts';
+import { workloads } from '../../maelstrom/workloads/all.ts';
 import { jsonText, pick, withProbability } from './generators.ts';
 import { fuzz } from './harness.ts';
 import { mutateAnywhere, mutateBytes } from './mutators.ts';

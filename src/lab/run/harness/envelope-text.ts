@@ -1,6 +1,6 @@
 /** Serializes the harness's network messages to JSON, with caching. */
 
-import { membersOf } from '../../../maelstrom/message.ts';
+import { stringifyJson } from '../../../machine/json.ts';
 import type { Envelope } from '../../model/network/maelstrom-network.ts';
 
 /**
@@ -8,6 +8,7 @@ import type { Envelope } from '../../model/network/maelstrom-network.ts';
  * needed for both logging and delivery.
  */
 export function textOf(envelope: Envelope): string {
-  if (envelope.text === '') envelope.text = membersOf(envelope.message);
+  const { src, dest, body } = envelope.message;
+  if (envelope.text === '') envelope.text = stringifyJson({ src, dest, body }).slice(1);
   return envelope.text;
 }

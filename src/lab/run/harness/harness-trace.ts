@@ -5,8 +5,6 @@
 
 import { type Json, stringifyJson } from '../../../machine/json.ts';
 import type { Body } from '../../../maelstrom/message.ts';
-import { quoteName } from '../../../maelstrom/quoted-names.ts';
-import { swapQuotes } from '../../../maelstrom/transport/peer-packets.ts';
 import { encodeHeader, jsonOf, roundMs } from '../../../observe/trace/encode.ts';
 import {
   type Happening,
@@ -137,8 +135,8 @@ function serializeEvent(event: Happening): string {
   switch (event.kind) {
     case 'invoke': {
       const { operation, f, key, value } = event;
-      const names = `"client":${quoteName(event.client)},"node":${quoteName(event.node)}`;
-      const what = `"f":${quoteName(f)},"key":${shortJson(key)},"value":${shortJson(value)}`;
+      const names = `"client":${JSON.stringify(event.client)},"node":${JSON.stringify(event.node)}`;
+      const what = `"f":${JSON.stringify(f)},"key":${shortJson(key)},"value":${shortJson(value)}`;
       const phase = event.final === true ? ',"final":true' : '';
       return `"kind":"invoke","operation":${operation},${names},${what}${phase}}`;
     }
@@ -166,7 +164,7 @@ function serializeNetworkEvent(kind: NetworkEvent, envelope: Envelope<Body>): st
   const text = textOf(envelope);
   // Quotes inside node names are escaped, so the first `"body":` in the message is the real body field.
   const body = decodeBundleParts(text.slice(text.indexOf('"body":')));
-  const names = `"from":${quoteName(message.src)},"to":${quoteName(message.dest)}`;
+  const names = `"from":${JSON.stringify(message.src)},"to":${JSON.stringify(message.dest)}`;
   return `"kind":"send","id":${id},${names},${body}`;
 }
 
@@ -179,7 +177,7 @@ function decodeBundleParts(body: string): string {
   const end = '}}';
   if (!body.startsWith(`${start}"`)) return body;
   try {
-    const parts = swapQuotes(JSON.parse(body.slice(start.length, -end.length)));
+    const parts: string = JSON.parse(body.slice(start.length, -end.length));
     JSON.parse(parts);
     return start + parts + end;
   } catch {

@@ -6,7 +6,7 @@
 import { type ChildProcessWithoutNullStreams, spawn } from 'node:child_process';
 import { createWriteStream, type WriteStream } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { type Json, type JsonTexts, parseJson } from '../../../machine/json.ts';
+import { type Json, parseJson } from '../../../machine/json.ts';
 import { type Line, LineReader } from '../../../maelstrom/lines.ts';
 import type { MaelstromMessage } from '../../../maelstrom/message.ts';
 import { type Envelope, ReceiverGone } from '../../model/network/maelstrom-network.ts';
@@ -166,7 +166,7 @@ export class NodeProcess {
     if (this.#isSilenced) return;
     this.#lastStdout.push(line.text.slice(0, keptLineLength));
     if (this.#lastStdout.length > keptStdoutLines) this.#lastStdout.shift();
-    const problem = line.kind === 'faulty' ? line.fault : this.#tryDeliver(line.text, line.batch);
+    const problem = line.kind === 'faulty' ? line.fault : this.#tryDeliver(line.text);
     if (problem === null) return;
     this.#isSilenced = true;
     if (typeof problem === 'string') this.#options.onBadLine(problem, line.text, false);
@@ -174,15 +174,15 @@ export class NodeProcess {
   }
 
   /** Parses a stdout line and passes the message to the network. Returns null on success, and otherwise the problem. */
-  #tryDeliver(text: string, batch: JsonTexts | null): string | ReceiverGone | null {
+  #tryDeliver(text: string): string | ReceiverGone | null {
     let value: Json;
     try {
-      value = parseJson(text, batch);
+      value = parseJson(text);
     } catch (error) {
       if (text.trim() === '') return 'a blank line';
       const first = firstObjectOf(text);
       if (first.length === text.length) return `not JSON: ${(error as Error).message}`;
-      const problem = this.#tryDeliver(first, batch);
+      const problem = this.#tryDeliver(first);
       if (problem === null) this.#options.onTrailingText(text.slice(first.length));
       return problem;
     }

@@ -36,7 +36,11 @@ export class ManualRequests {
 
   /** Looks for the user's requests among the log entries in a message between nodes. */
   recordEntriesIn(body: Fields): void {
-    for (const { command, ...entry } of entriesIn(body)) this.#recordEntry(entry, command);
+    for (const { commands, ...entry } of entriesIn(body)) {
+      if (!(entry.index > (this.#lastIndexes.get(entry.term) ?? 0))) continue;
+      this.#lastIndexes.set(entry.term, entry.index);
+      for (const command of commands) this.#recordEntry(entry, command);
+    }
   }
 
   get narration(): ClusterEvent[] {
@@ -79,8 +83,6 @@ export class ManualRequests {
    * pending request with the same command.
    */
   #recordEntry(entry: EntryId, command: Fields): void {
-    if (!(entry.index > (this.#lastIndexes.get(entry.term) ?? 0))) return;
-    this.#lastIndexes.set(entry.term, entry.index);
     const candidates = [...this.#requests.values()].filter(
       (it) => it.entry === null && isCommandOf(it.invocation, command),
     );
@@ -105,7 +107,9 @@ const itemsOf = (value: unknown): Fields[] => (Array.isArray(value) ? value.map(
  * Yields the log entries in a message: either the course's `AppendEntries` or the lin-kv node's `appendRequest`.
  * Unwraps bundles, relayed messages and client session envelopes.
  */
-export function* entriesIn(body: Fields): Generator<EntryId & { readonly command: Fields }> {
+export function* entriesIn(
+  body: Fields,
+): Generator<EntryId & { readonly commands: readonly Fields[] }> {
   for (const part of body['type'] === 'bundle' ? itemsOf(body['parts']) : [body]) {
     const { prevLogIndex, prevIndex, entries } =
       part['type'] === 'relay' ? fieldsOf(part['message']) : part;
@@ -114,20 +118,17 @@ export function* entriesIn(body: Fields): Generator<EntryId & { readonly command
       yield {
         index,
         term: Number(term),
-        command: operationIn(typeof command === 'string' ? tryParse(command) : command) ?? {},
+        commands: operationsIn(typeof command === 'string' ? tryParse(command) : command),
       };
     }
   }
 }
 
-/** Finds the client's request in a command, which may wrap it in an envelope or a session. */
-function operationIn(command: unknown, depth = 3): Fields | undefined {
+/** Finds the clients' requests in a command, which may wrap them in an envelope, a session or a batch. */
+function operationsIn(command: unknown, depth = 3): Fields[] {
   const fields = fieldsOf(command);
-  if ('key' in fields) return fields;
-  if (depth === 0) return undefined;
-  return Object.values(fields)
-    .map((part) => operationIn(part, depth - 1))
-    .find((it) => it !== undefined);
+  if ('key' in fields) return [fields];
+  return depth === 0 ? [] : Object.values(fields).flatMap((part) => operationsIn(part, depth - 1));
 }
 
 function isCommandOf(request: Invocation, { type, kind, key, value, from, to }: Fields): boolean {

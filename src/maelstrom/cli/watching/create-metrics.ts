@@ -10,6 +10,7 @@ import type { MaelstromNode, NodeObserver } from '../../node.ts';
 import type { WorkloadObserver } from '../../observer.ts';
 import { isTestHarness } from '../../quirks/launcher.ts';
 import type { TestRun } from '../../quirks/test-run.ts';
+import type { AnyWorkload } from '../../workload.ts';
 import { joinHooks } from '../join-hooks.ts';
 import type { NodeFlags } from '../node-flags.ts';
 import type { SampledRun } from './node-site.ts';
@@ -27,13 +28,19 @@ export interface Metrics {
   serve(node: MaelstromNode): void;
 }
 
-export async function createMetrics(flags: NodeFlags, testRun: TestRun): Promise<Metrics> {
+export async function createMetrics(
+  flags: NodeFlags,
+  workload: AnyWorkload,
+  testRun: TestRun,
+): Promise<Metrics> {
   const { metricsPort, metricsSamples } = flags;
   if (metricsPort === null && metricsSamples === 'off') {
     return { node: {}, workload: {}, wal: {}, serve: () => {} };
   }
   const site =
-    metricsPort === null ? null : new (await import('./node-site.ts')).NodeSite(flags, metricsPort);
+    metricsPort === null
+      ? null
+      : new (await import('./node-site.ts')).NodeSite(workload, flags, metricsPort);
   const file = new SampleFile();
   const sampler = new Sampler({
     clock: realClock,

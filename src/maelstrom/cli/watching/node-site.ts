@@ -16,6 +16,7 @@ import type { MaelstromNode, NodeObserver } from '../../node.ts';
 import { registerNodeMetrics } from '../../node-metrics.ts';
 import type { WorkloadObserver } from '../../observer.ts';
 import type { Run } from '../../quirks/run-data.ts';
+import type { AnyWorkload } from '../../workload.ts';
 import type { NodeFlags } from '../node-flags.ts';
 import { ClusterSamples, samplesContentType } from './cluster-samples.ts';
 import { writeTarget } from './metrics-targets.ts';
@@ -50,7 +51,7 @@ export class NodeSite {
   readonly #scrapes = new RecentLines(maxScrapesLength);
   #maelstromNode: MaelstromNode | null = null;
 
-  constructor({ workload, dataDir, metricsTargets }: NodeFlags, basePort: number) {
+  constructor(workload: AnyWorkload, { dataDir, metricsTargets }: NodeFlags, basePort: number) {
     const bufferedBytes = (): number => this.#maelstromNode?.bufferedBytes ?? 0;
     const metrics = registerNodeMetrics(this.#registry, workload, version, bufferedBytes);
     this.node = metrics.node;

@@ -55,19 +55,11 @@ export const durability: readonly SeededBug[] = [
     title: 'entries are acknowledged after a failed fsync',
     note: 'The node halts, but it has already acknowledged data that is not durable.',
     seen: 'https://github.com/rostamlabs/rostam/issues/94',
-    file: 'replica/effects.ts',
-    find: `
-      if (failure !== null)
-        return this.#driver.step({ kind: 'storageFailed', reason: messageOf(failure) });
-      if (this.#driver.isStopped) return;
-      for (const message of effect.messages) this.#links.send(message);
-`,
-    replace: `
-      if (this.#driver.isStopped) return;
-      for (const message of effect.messages) this.#links.send(message);
-      if (failure !== null)
-        return this.#driver.step({ kind: 'storageFailed', reason: messageOf(failure) });
-`,
+    file: 'replica/driver.ts',
+    find: "      if (failure !== null) return this.step({ kind: 'storageFailed'",
+    replace:
+      '      if (failure !== null) for (const message of effect.messages) this.send(message);\n' +
+      "      if (failure !== null) return this.step({ kind: 'storageFailed'",
     caughtBy: {
       stories: 'replica/replica.test: a replica acknowledges nothing after a failed write',
       simulation: '50',

@@ -2,7 +2,7 @@
 
 import type { SeededBug } from '../seeded-bug.ts';
 
-const largeCommand = (name: string): string => `replica/large-commands.test: ${name}`;
+const largeCommand = (name: string): string => `cluster/replica/large-commands.test: ${name}`;
 
 export const slowLinks: readonly SeededBug[] = [
   {
@@ -44,7 +44,7 @@ export const slowLinks: readonly SeededBug[] = [
     title: 'a large command is forwarded again although the leader has it',
     note: 'A burst of commands causes several times its size in traffic.',
     file: 'cluster/replica/cluster-dispatcher.ts',
-    find: 'if (!this.isLarge(request) ||',
+    find: 'if (!isLarge(request) ||',
     replace: 'if (request.bytes >= 0 ||',
     caughtBy: {
       stories: largeCommand(

@@ -140,7 +140,7 @@ export const staleState: readonly SeededBug[] = [
     title: 'a snapshot is saved after its replica has stopped',
     note: 'The next incarnation of the node may already be using the store.',
     file: 'replica/applier.ts',
-    find: '    this.#isStopped = true;\n    this.#closeSnapshot();\n',
+    find: '    this.#isStopped = true;\n    this.#snapshots.close();\n',
     replace: '    this.#isStopped = true;\n',
     caughtBy: {
       stories: staleStateTest(
@@ -261,8 +261,8 @@ export const staleState: readonly SeededBug[] = [
     title: 'a leader that stops waiting for a forwarded command reports that it had no effect',
     note: 'The command stays in the log, and the next leader commits it.',
     file: 'replica/forwarded-requests.ts',
-    find: "this.#end(request, { kind: 'unknown', reason });",
-    replace: "this.#end(request, { kind: 'refused', reason });",
+    find: "this.end(request, { kind: 'unknown', reason });",
+    replace: "this.end(request, { kind: 'refused', reason });",
     caughtBy: {
       stories: staleStateTest(
         'a leader that times out or stops reports a pending forwarded command as unknown',
@@ -295,9 +295,10 @@ export const staleState: readonly SeededBug[] = [
     number: 170,
     title: 'an administrative request gets the ID of a pending client request',
     note: 'Each gets the result of the other.',
-    file: 'replica/controls.ts',
-    find: '  #nextId = -1;',
-    replace: '  #nextId = 1;',
+    file: 'replica/driver.ts',
+    find: "this.step(input(this.#open({ kind: 'control', onOutcome })))",
+    replace:
+      "{\n      this.#nextRequestId--;\n      this.step(input(this.#open({ kind: 'control', onOutcome })));\n    }",
     caughtBy: {
       stories: staleStateTest(
         'the rejection of a membership change is not attributed to a client request',

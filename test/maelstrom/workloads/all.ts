@@ -1,0 +1,4 @@
+import type { AnyWorkload } from '../../../src/maelstrom/workload.ts';
+import { loadWorkload, workloadNames } from '../../../src/maelstrom/workloads/index.ts';
+
+export const workloads: readonly AnyWorkload[] = await Promise.all(workloadNames.map(loadWorkload));

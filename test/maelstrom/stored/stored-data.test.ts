@@ -8,7 +8,15 @@
 import assert from 'node:assert/strict';
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { cpSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import {
+  cpSync,
+  mkdirSync,
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  writeFileSync,
+} from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { createInterface } from 'node:readline';
@@ -32,18 +40,29 @@ function writeVersion070(directory: string): void {
 
 /** Starts a node, reads keys 1 and 12, and kills the node. */
 async function readKeys(temp: string, args: readonly string[] = []): Promise<unknown[]> {
-  const child = spawn(process.execPath, [repositoryFile('bin/lin-kv'), ...longTimeoutFlags, ...args], {
-    env: { ...process.env, TMPDIR: temp, RAFTWRIGHT_RUN: args.length === 0 ? 'run' : '' },
-    stdio: ['pipe', 'pipe', 'ignore'],
-  });
+  const child = spawn(
+    process.execPath,
+    [repositoryFile('bin/lin-kv'), ...longTimeoutFlags, ...args],
+    {
+      env: { ...process.env, TMPDIR: temp, RAFTWRIGHT_RUN: args.length === 0 ? 'run' : '' },
+      stdio: ['pipe', 'pipe', 'ignore'],
+    },
+  );
   const lines = createInterface({ input: child.stdout })[Symbol.asyncIterator]();
-  const ask = async (body: object): Promise<{ readonly value?: unknown; readonly text?: string }> => {
-    child.stdin.write(`${JSON.stringify({ src: 'c0', dest: 'n0', body: { ...body, msg_id: 1 } })}\n`);
+  const ask = async (
+    body: object,
+  ): Promise<{ readonly value?: unknown; readonly text?: string }> => {
+    child.stdin.write(
+      `${JSON.stringify({ src: 'c0', dest: 'n0', body: { ...body, msg_id: 1 } })}\n`,
+    );
     return JSON.parse((await lines.next()).value).body;
   };
   try {
     assert.equal((await ask({ type: 'init', node_id: 'n0', node_ids: ['n0'] })).text, undefined);
-    return [(await ask({ type: 'read', key: 1 })).value, (await ask({ type: 'read', key: 12 })).value];
+    return [
+      (await ask({ type: 'read', key: 1 })).value,
+      (await ask({ type: 'read', key: 12 })).value,
+    ];
   } finally {
     child.kill('SIGKILL');
     await once(child, 'exit');

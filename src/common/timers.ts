@@ -44,8 +44,17 @@ const resolved = Promise.resolve();
 
 /** Uses a promise unless timers are faked, because Node's `queueMicrotask` creates an `AsyncResource` for each call. */
 export function inMicrotask(action: () => void): void {
-  if ('clock' in queueMicrotask) scheduleOnce(queueMicrotask, '_queueMicrotask', action);
-  else void resolved.then(action);
+  if ('clock' in queueMicrotask) return scheduleOnce(queueMicrotask, '_queueMicrotask', action);
+  void resolved.then(() => {
+    try {
+      action();
+    } catch (error) {
+      // Make it an uncaught exception, because a program may merely log unhandled rejections.
+      queueMicrotask(() => {
+        throw error;
+      });
+    }
+  });
 }
 
 export const inNextTick = (action: () => void): void =>

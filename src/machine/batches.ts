@@ -3,7 +3,7 @@
 import type { StateMachine } from './machine.ts';
 import { restoreAssembler } from './snapshot-parts.ts';
 
-/** Commands, queries or results, in order. The key cannot be mistaken for a field of a single command. */
+/** Commands, queries or results, in order. The unusual key tells a batch from a single command in an older log. */
 export interface Batch<Item> {
   readonly $batch: readonly Item[];
 }

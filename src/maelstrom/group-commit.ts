@@ -55,10 +55,12 @@ export class GroupCommit<Item, Result> {
     this.#callbacks = [];
     this.#bytes = 0;
     this.#timeoutMs = Number.POSITIVE_INFINITY;
-    void submitted.then((outcome) => {
+    const settle = (outcome: Outcome<Batch<Result>>): void => {
       this.size -= callbacks.length;
-      callbacks.forEach((callback, at) => void callback(outcomeAt(outcome, at)));
-    });
+      for (let at = 0; at < callbacks.length; at++) callbacks[at]?.(outcomeAt(outcome, at));
+    };
+    // An observer that throws causes a rejection, when the batch may already be on its way.
+    submitted.then(settle, () => settle({ kind: 'unknown', reason: 'stopped' }));
   };
 }
 

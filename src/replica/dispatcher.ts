@@ -24,6 +24,7 @@ import {
 import type { Driver, OnOutcome } from './driver.ts';
 import { LocalSession } from './local-session.ts';
 import type { Outcome } from './operation.ts';
+import { slowestBytesPerMs } from './relaying/failure-detector.ts';
 import type { ReplicaOptions } from './replica-options.ts';
 import {
   type Attempt,
@@ -223,8 +224,13 @@ export class Dispatcher<Command, Query, Result> {
     const nowMs = this.#options.clock.now();
     const doubledMs = Math.min(2 * request.retryDelayMs, maxBackoffFactor * retryTimeoutMs);
     request.retryDelayMs = doubledMs === 0 ? retryTimeoutMs : doubledMs;
-    request.retryAtMs = nowMs + request.retryDelayMs;
+    request.retryAtMs = nowMs + request.retryDelayMs + this.transferMs(request);
     return attemptTimeoutMs(request, nowMs);
+  }
+
+  /** How much longer a large command may take, before it is sent again. */
+  protected transferMs({ bytes }: Request<Command, Query, Result>): number {
+    return Math.floor(bytes / slowestBytesPerMs);
   }
 
   #openSession(): void {

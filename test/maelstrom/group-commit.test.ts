@@ -1,7 +1,10 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import type { LoggedCommand } from '../../src/maelstrom/lin-kv.ts';
 import type { Body } from '../../src/maelstrom/message.ts';
+import { MemoryStore } from '../../src/persistence/memory.ts';
 import { PipedCluster } from './piped-cluster.ts';
+import { VirtualCluster } from './virtual-cluster.ts';
 
 const times = (count: number, body: (at: number) => Body): Body[] =>
   Array.from({ length: count }, (_, at) => body(at));
@@ -67,4 +70,26 @@ test('a command that looks like a batch is not mistaken for one', async () => {
   const value = { $batch: [1, 2] };
   await cluster.ask(node, [{ type: 'write', key: value, value }]);
   assert.deepEqual(outcomesOf(await cluster.ask(node, [{ type: 'read', key: value }])), [value]);
+});
+
+test('a large batch is not forwarded again while a slow leader may still be receiving it', async () => {
+  const kinds: string[] = [];
+  const cluster = await VirtualCluster.start(3, undefined, 5, (_, clock) => {
+    const store = new MemoryStore<LoggedCommand>();
+    const write = store.write.bind(store);
+    let doneMs = 0;
+    store.write = (change, done) => {
+      doneMs =
+        Math.max(doneMs, clock.now()) +
+        (change.entries.some(({ bytes }) => bytes > 1000) ? 800 : 0);
+      clock.after(doneMs - clock.now(), () => write(change, done));
+    };
+    return { createStore: () => store, observer: { onSent: ({ kind }) => void kinds.push(kind) } };
+  });
+  kinds.length = 0;
+  const body = { type: 'write', key: 1, value: 'x'.repeat(1_000_000) };
+  assert.deepEqual(await cluster.askAndWait(cluster.followers[0] ?? '', body), {
+    type: 'write_ok',
+  });
+  assert.equal(kinds.filter((kind) => kind === 'forwardRequest').length, 1);
 });

@@ -1,11 +1,25 @@
 import assert from 'node:assert/strict';
-import { mkdirSync, mkdtempSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
+import {
+  mkdirSync,
+  mkdtempSync,
+  readFileSync,
+  rmSync,
+  statSync,
+  truncateSync,
+  writeFileSync,
+} from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
-import { Journal } from '../../src/maelstrom/quirks/journal.ts';
+import { Journal } from '../../src/maelstrom/journal.ts';
 import { storeConformance } from '../../src/persistence/index.ts';
 import { asLogIndex, asNodeId, asTerm, membershipOf } from '../../src/raft/index.ts';
+
+const firstSnapshot = {
+  index: asLogIndex(1),
+  term: asTerm(1),
+  membership: { index: asLogIndex(0), membership: membershipOf([asNodeId('n1')]) },
+};
 
 function tempFile(t: TestContext): string {
   const directory = mkdtempSync(join(tmpdir(), 'raftwright-journal-'));
@@ -69,8 +83,17 @@ test('a journal with a corrupt line, or of another owner, is refused and left un
   assert.throws(() => open(t, file, 'n2'), /belongs to n1, not n2/);
   const corrupt = readFileSync(file, 'utf8').replace('"first"', 'first');
   writeFileSync(file, corrupt);
-  assert.throws(() => open(t, file), SyntaxError);
+  assert.throws(() => open(t, file), /cannot read .*journal: /);
   assert.equal(readFileSync(file, 'utf8'), corrupt);
+});
+
+test('a journal that ends within its snapshot is refused', (t) => {
+  const file = tempFile(t);
+  open(t, file).saveSnapshot(firstSnapshot, new Uint8Array(1000), (failure) =>
+    assert.equal(failure, null),
+  );
+  truncateSync(file, 500);
+  assert.throws(() => open(t, file), /the snapshot is truncated/);
 });
 
 test('a snapshot that cannot be saved leaves the log intact and writable', async (t) => {
@@ -78,10 +101,8 @@ test('a snapshot that cannot be saved leaves the log intact and writable', async
   const journal = open(t, file);
   append(journal, 1, 'first');
   mkdirSync(`${file}.tmp`);
-  const membership = { index: asLogIndex(0), membership: membershipOf([asNodeId('n1')]) };
   const failures: (Error | null)[] = [];
-  const meta = { index: asLogIndex(1), term: asTerm(1), membership };
-  journal.saveSnapshot(meta, Uint8Array.of(1), (failure) => failures.push(failure));
+  journal.saveSnapshot(firstSnapshot, Uint8Array.of(1), (failure) => failures.push(failure));
   assert.match(String(failures), /EISDIR/);
   append(journal, 2, 'second');
   rmSync(`${file}.tmp`, { recursive: true });

@@ -13,7 +13,7 @@ test('the walk-through of a write names each file that the write runs', async (t
   session.connect();
   await session.post('Profiler.enable');
   await session.post('Profiler.startPreciseCoverage', { callCount: true });
-  const { Journal } = await import('../../src/maelstrom/quirks/journal.ts');
+  const { Journal } = await import('../../src/maelstrom/journal.ts');
   const { PipedCluster } = await import('./piped-cluster.ts');
   const directory = mkdtempSync(join(tmpdir(), 'raftwright-write-path-'));
   t.after(() => rmSync(directory, { recursive: true }));

@@ -54,7 +54,8 @@ export class ClusterDispatcher<Command, Query, Result> extends Dispatcher<Comman
   }
 
   protected override attempt(request: Request<Command, Query, Result>, leader: NodeId): void {
-    if (this.#runBeforeSend(request) && this.#sendQueues.tryAcquire(request))
+    const isQuery = request.operation?.kind === 'query';
+    if (isQuery || (this.#runBeforeSend(request) && this.#sendQueues.tryAcquire(request)))
       super.attempt(request, leader);
   }
 
@@ -91,6 +92,11 @@ export class ClusterDispatcher<Command, Query, Result> extends Dispatcher<Comman
       sequence: command.sequence,
       timeoutMs: this.backOff(request),
     });
+  }
+
+  /** A status poll is cheap, so it need not wait for the transfer. */
+  protected override transferMs(): number {
+    return 0;
   }
 
   /** A large command waits for the next leader or the timeout, because the same node would not accept it. */

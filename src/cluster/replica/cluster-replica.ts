@@ -246,6 +246,7 @@ export class ClusterReplica<Command, Query, Result> extends Replica<
   }
 
   override stop(reason?: string): void {
+    if (this.parts.driver.stopReason !== null) return;
     super.stop(reason);
     this.#shedder?.stop();
     this.#endSuccessorWait?.();

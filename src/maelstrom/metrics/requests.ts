@@ -27,7 +27,7 @@ export function registerRequests<Machine>(
   registry.collectCounter(
     {
       name: 'kv_duplicate_requests_total',
-      help: 'Retried commands that had already taken effect, and were answered with the first result. A few are normal after a leader change.',
+      help: 'Retried batches of commands that had already taken effect, and were answered with the first result. A few are normal after a leader change.',
     },
     () => sessions?.repeatedCommands,
   );

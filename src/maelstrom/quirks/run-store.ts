@@ -15,6 +15,7 @@ import { DirectoryLock } from '../../persistence/disk/directory-lock.ts';
 import type { LogStore } from '../../persistence/log-store.ts';
 import { MemoryStore } from '../../persistence/memory.ts';
 import { errorCodes, RpcError } from '../errors.ts';
+import { Journal } from '../journal.ts';
 import type { MaelstromNode } from '../node.ts';
 import {
   clusterName,
@@ -25,7 +26,6 @@ import {
   withLockRetry,
 } from '../stored-workload.ts';
 import { startTimeOf } from './ancestors.ts';
-import { Journal } from './journal.ts';
 import { isTestHarness, type Launcher } from './launcher.ts';
 import {
   createNodeData,
@@ -187,15 +187,23 @@ async function openFiles<Command>(
   if (existsSync(join(path, fileStoreIdentity)))
     return (await import('../workload-store.ts')).createFileStore(path, node, workload);
   const lock = await withLockRetry(() => DirectoryLock.acquire(join(path, 'lock'), path));
-  node.onEnd(() => void lock.release().catch(() => {}));
-  const journal = new Journal({
-    file: join(path, journalFile),
-    owner: `${node.id} of ${clusterName(node.nodeIds, workload.name)}`,
-    parseCommand: (value) => parseLogged(value, workload.machine),
-  });
-  node.onEnd(() => journal.close());
-  node.log(`data in ${path}`);
-  return journal;
+  const release = (): Promise<void> => lock.release().catch(() => {});
+  try {
+    const journal = new Journal({
+      file: join(path, journalFile),
+      owner: `${node.id} of ${clusterName(node.nodeIds, workload.name)}`,
+      parseCommand: (value) => parseLogged(value, workload.machine),
+    });
+    node.onEnd(() => {
+      journal.close();
+      void release();
+    });
+    node.log(`data in ${path}`);
+    return journal;
+  } catch (error) {
+    await release();
+    throw error;
+  }
 }
 
 /**

@@ -53,8 +53,8 @@ type Role =
   | 'broadcast'
   /** A follower's request on behalf of a client. */
   | 'request'
-  /** A leader's answer to a follower's request. In a large cluster it waits like a notice, and otherwise not at all. */
-  | 'answer'
+  /** A leader's response to a follower's request. In a large cluster it waits like a notice, and otherwise not at all. */
+  | 'clientResponse'
   /** Waits for the next batch, but gets no response. */
   | 'notice'
   /** Leaves at once, with all queued messages. The leader waits for acknowledgements, and the other kinds are rare. */
@@ -65,8 +65,8 @@ const roleOf: { readonly [K in PeerMessageKind]: Role } = {
   heartbeatRequest: 'broadcast',
   forwardRequest: 'request',
   readIndexRequest: 'request',
-  forwardResponse: 'answer',
-  readIndexResponse: 'answer',
+  forwardResponse: 'clientResponse',
+  readIndexResponse: 'clientResponse',
   forwardQuestion: 'notice',
   commitHint: 'notice',
   appendResponse: 'urgent',
@@ -149,7 +149,8 @@ class PeerQueue<Command, Result> {
   /** How long after the previous batch a message may leave. */
   #delayMs(role: Role): number {
     const { clusterSize, electionTimeoutMs } = this.#options;
-    if (role === 'urgent' || (role === 'answer' && clusterSize <= smallClusterSize)) return 0;
+    if (role === 'urgent' || (role === 'clientResponse' && clusterSize <= smallClusterSize))
+      return 0;
     const delayMs = Math.max(
       delayPerBatchMs * (clusterSize - 1) * this.#unanswered.length,
       role === 'broadcast' ? broadcastDelayPerNodeMs * (clusterSize - smallClusterSize) : 0,

@@ -87,7 +87,11 @@ export class PeerTransport<Command, Result> {
       {
         sendBatch: (messages) =>
           this.#bundling(() => {
-            for (const message of messages) routing.send(message);
+            for (const message of messages) {
+              routing.send(message);
+              if (routing instanceof RelayingTransport)
+                routing.noteBytes(message.to, commandBytesIn(message));
+            }
           }),
         reaches: (peer) => routing.reaches(peer),
         stop: () => routing.stop(),
@@ -157,6 +161,12 @@ export class PeerTransport<Command, Result> {
       return null;
     }
   }
+}
+
+function commandBytesIn(message: ReplicaMessage<unknown, unknown>): number {
+  if (message.kind === 'forwardRequest') return message.bytes ?? 0;
+  if (message.kind !== 'appendRequest') return 0;
+  return message.entries.reduce((sum, { bytes }) => sum + bytes, 0);
 }
 
 /** Extends a state machine's wire format with the session envelope that peer messages use. */

@@ -52,7 +52,7 @@ const initialTimeoutMs = 250;
 
 /** From this size on, a message is assumed to delay later messages by its transfer time at `slowestBytesPerMs`. */
 export const largeMessageBytes: number = 16 * 1024;
-const slowestBytesPerMs = 1000;
+export const slowestBytesPerMs = 1000;
 
 export class FailureDetector {
   readonly #linkTimeoutMs: () => number;

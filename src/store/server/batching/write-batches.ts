@@ -4,7 +4,7 @@
  *
  * As in LevelDB's `BuildBatchGroup`, the writes that arrive while a batch is in flight form the next batch. A full
  * batch is sent immediately, unless the log already has as many pending entries as the cluster can apply promptly.
- * Under such backpressure, writes that have waited too long are rejected (load shedding): see replica/overload.
+ * Under such backpressure, writes that have waited too long are rejected (load shedding): see cluster/replica/overload.
  */
 
 import type { QueuedRequest } from '../../../cluster/replica/overload/deadline-queue.ts';

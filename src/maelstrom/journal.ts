@@ -10,16 +10,12 @@
  */
 
 import { closeSync, existsSync, openSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
-import { parseJson, stringifyJson } from '../../machine/json.ts';
-import { privateFileMode } from '../../persistence/disk/private-files.ts';
-import type {
-  LogStore,
-  SnapshotPart,
-  StoredState,
-  StoreWrite,
-} from '../../persistence/log-store.ts';
-import { StoredContents } from '../../persistence/stored-contents.ts';
-import type { Entry, HardState, LogIndex, SnapshotMeta } from '../../raft/index.ts';
+import { messageOf } from '../common/message-of.ts';
+import { parseJson, stringifyJson } from '../machine/json.ts';
+import { privateFileMode } from '../persistence/disk/private-files.ts';
+import type { LogStore, SnapshotPart, StoredState, StoreWrite } from '../persistence/log-store.ts';
+import { StoredContents } from '../persistence/stored-contents.ts';
+import type { Entry, HardState, LogIndex, SnapshotMeta } from '../raft/index.ts';
 
 const format = 1;
 const newline = 0x0a;
@@ -53,7 +49,11 @@ export class Journal<Command> implements LogStore<Command> {
    */
   constructor(options: JournalOptions<Command>) {
     this.#options = options;
-    if (existsSync(options.file)) this.#replay(readFileSync(options.file));
+    try {
+      if (existsSync(options.file)) this.#replay(readFileSync(options.file));
+    } catch (cause) {
+      throw new Error(`cannot read ${options.file}: ${messageOf(cause)}`, { cause });
+    }
     this.#replaceFile(this.#contents.snapshot);
   }
 
@@ -129,14 +129,15 @@ export class Journal<Command> implements LogStore<Command> {
   }
 
   #replay(bytes: Buffer): void {
-    const { file, owner, parseCommand } = this.#options;
+    const { owner, parseCommand } = this.#options;
     let start = bytes.indexOf(newline) + 1;
     const header: Header = JSON.parse(bytes.toString('utf8', 0, start));
-    if (header.format !== format) throw new Error(`${file} has unknown format ${header.format}`);
-    if (header.owner !== owner) throw new Error(`${file} belongs to ${header.owner}, not ${owner}`);
+    if (header.format !== format) throw new Error(`unknown format ${header.format}`);
+    if (header.owner !== owner) throw new Error(`it belongs to ${header.owner}, not ${owner}`);
     this.#contents.hardState = header.hardState;
     if (header.snapshot !== null) {
       const end = start + header.snapshot.bytes;
+      if (end > bytes.length) throw new Error('the snapshot is truncated');
       this.#contents.saveSnapshot(header.snapshot.meta, new Uint8Array(bytes.subarray(start, end)));
       start = end;
     }

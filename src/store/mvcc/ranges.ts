@@ -6,7 +6,8 @@
  */
 
 import type { Thresholds } from '../tuning/thresholds.ts';
-import { type Entries, type KeyRange, mayHaveMore, valueAt } from './ordered-map.ts';
+import { type Entries, isOneKey, type KeyRange, mayHaveMore, valueAt } from './ordered-map.ts';
+import { RangeUndo } from './range-undo.ts';
 import {
   type KeyValue,
   type RangeRequest,
@@ -26,9 +27,10 @@ import {
   sortable,
   type Version,
   type VersionsView,
+  type Views,
 } from './versions.ts';
 
-export interface RangeState extends VersionsView {
+export interface RangeState extends VersionsView, Pick<Views, 'changes'> {
   readonly revision: number;
   readonly compactRevision: number;
   /** Accounts for memory that a read retains (positive) or releases (negative). It may throw to abort the read. */
@@ -74,7 +76,7 @@ function* readPairs(state: RangeState, request: RangeRequest): Steps<RangeResult
     const count =
       at === revision
         ? yield* awaited(state.live.count(range))
-        : yield* streamHistorical(state, range, at, { limit: 0, take: noSteps });
+        : yield* streamEarlier(state, range, at, { limit: 0, take: noSteps });
     return { kvs: [], more: false, count, revision };
   }
   let read: Version[] = [];
@@ -206,7 +208,28 @@ function streamAt(
 ): Steps<number> {
   return at === state.revision
     ? streamLatest(state, range, consumer)
-    : streamHistorical(state, range, at, consumer);
+    : streamEarlier(state, range, at, consumer);
+}
+
+/** Streams a range as it was at an earlier revision. It undoes the changes since then if they are fewer than its keys. */
+function* streamEarlier(
+  state: RangeState,
+  range: KeyRange,
+  at: number,
+  { limit, take }: VersionConsumer,
+): Steps<number> {
+  const keys = isOneKey(range) ? 0 : yield* awaited(state.live.count(range));
+  const mayUndo = state.revision - at <= keys;
+  const undo = mayUndo
+    ? yield* RangeUndo.since(state, range, at, { maxChanges: keys, limit })
+    : null;
+  if (undo === null) return yield* streamHistorical(state, range, at, { limit, take });
+  const count = yield* streamLatest(state, range, {
+    limit: limit === 0 ? 0 : limit + undo.createdKeys,
+    take: (latest) => undo.restore(latest, take),
+  });
+  yield* undo.restore(null, take);
+  return count - undo.createdKeys + undo.deletedKeys;
 }
 
 function* streamLatest(

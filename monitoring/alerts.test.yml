@@ -286,11 +286,40 @@ tests:
               ALERTS{alertname="RaftwrightStoppedForGood",alertstate="firing",severity="critical",job="raftwright",instance="127.0.0.1:9500",node="n0"}
             value: 1
 
+  - name: 'RaftwrightLowSpace: fires near the quota, and when the disk is nearly full'
+    interval: 1m
+    input_series:
+      - {series: 'etcd_mvcc_db_total_size_in_bytes{job="raftwright-etcd",instance="127.0.0.1:2379",node="n1"}', values: '81x10'}
+      - {series: 'etcd_server_quota_backend_bytes{job="raftwright-etcd",instance="127.0.0.1:2379",node="n1"}', values: '100x10'}
+      - {series: 'raftwright_disk_spare_bytes{job="raftwright-etcd",instance="127.0.0.1:2379",node="n1"}', values: '500x10'}
+      - {series: 'raftwright_disk_reserve_bytes{job="raftwright-etcd",instance="127.0.0.1:2379",node="n1"}', values: '60x10'}
+      - {series: 'etcd_mvcc_db_total_size_in_bytes{job="raftwright-etcd",instance="127.0.0.1:2379",node="n2"}', values: '10x10'}
+      - {series: 'etcd_server_quota_backend_bytes{job="raftwright-etcd",instance="127.0.0.1:2379",node="n2"}', values: '100x10'}
+      - {series: 'raftwright_disk_spare_bytes{job="raftwright-etcd",instance="127.0.0.1:2379",node="n2"}', values: '50x10'}
+      - {series: 'raftwright_disk_reserve_bytes{job="raftwright-etcd",instance="127.0.0.1:2379",node="n2"}', values: '60x10'}
+      - {series: 'etcd_mvcc_db_total_size_in_bytes{job="raftwright-etcd",instance="127.0.0.1:2379",node="n3"}', values: '79x10'}
+      - {series: 'etcd_server_quota_backend_bytes{job="raftwright-etcd",instance="127.0.0.1:2379",node="n3"}', values: '100x10'}
+      - {series: 'raftwright_disk_spare_bytes{job="raftwright-etcd",instance="127.0.0.1:2379",node="n3"}', values: '500x10'}
+      - {series: 'raftwright_disk_reserve_bytes{job="raftwright-etcd",instance="127.0.0.1:2379",node="n3"}', values: '60x10'}
+    promql_expr_test:
+      - expr: 'ALERTS{alertname="RaftwrightLowSpace",alertstate="firing"}'
+        eval_time: 4m
+        exp_samples: []
+      - expr: 'ALERTS{alertname="RaftwrightLowSpace",alertstate="firing"}'
+        eval_time: 6m
+        exp_samples:
+          - labels: >-
+              ALERTS{alertname="RaftwrightLowSpace",alertstate="firing",severity="warning",job="raftwright-etcd",instance="127.0.0.1:2379",node="n1"}
+            value: 1
+          - labels: >-
+              ALERTS{alertname="RaftwrightLowSpace",alertstate="firing",severity="warning",job="raftwright-etcd",instance="127.0.0.1:2379",node="n2"}
+            value: 1
+
   - name: 'RaftwrightDamaged: fires while a library node or a member of the store has a corrupt file'
     interval: 15s
     input_series:
       - {series: 'raft_damaged{job="raftwright",instance="127.0.0.1:9500",node="n0"}', values: '0 1 0'}
-      - {series: 'raftwright_damaged{job="raftwright-store",instance="127.0.0.1:2379",node="n1"}', values: '0 1 0'}
+      - {series: 'raftwright_damaged{job="raftwright-etcd",instance="127.0.0.1:2379",node="n1"}', values: '0 1 0'}
     promql_expr_test:
       - expr: 'ALERTS{alertname="RaftwrightDamaged",alertstate="firing"}'
         eval_time: 15s
@@ -299,7 +328,7 @@ tests:
               ALERTS{alertname="RaftwrightDamaged",alertstate="firing",severity="warning",job="raftwright",instance="127.0.0.1:9500",node="n0"}
             value: 1
           - labels: >-
-              ALERTS{alertname="RaftwrightDamaged",alertstate="firing",severity="warning",job="raftwright-store",instance="127.0.0.1:2379",node="n1"}
+              ALERTS{alertname="RaftwrightDamaged",alertstate="firing",severity="warning",job="raftwright-etcd",instance="127.0.0.1:2379",node="n1"}
             value: 1
       - expr: 'ALERTS{alertname="RaftwrightDamaged",alertstate="firing"}'
         eval_time: 30s

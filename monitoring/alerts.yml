@@ -261,6 +261,18 @@ groups:
             The backup directory has no valid backup from the last two intervals. The member's log and
             "raftwright ctl doctor" give the cause and the remedy.
 
+      - alert: RaftwrightLowSpace
+        expr: |-
+          etcd_mvcc_db_total_size_in_bytes{job=~"raftwright.*"} > 0.8 * etcd_server_quota_backend_bytes
+          or raftwright_disk_spare_bytes{job=~"raftwright.*"} < raftwright_disk_reserve_bytes
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: '{{ $labels.node }} of {{ $labels.job }} may soon refuse puts'
+          description: >-
+            The state exceeds 80 % of the quota, or the disk has less space left for puts than the member
+            reserves. Delete keys and compact, raise the quota, or add disk space, before NOSPACE is raised.
+
       - alert: RaftwrightHeldUp
         expr: |-
           histogram_quantile(0.99, sum by (job, test_run, instance, node, le) (

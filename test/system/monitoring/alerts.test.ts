@@ -82,7 +82,7 @@ test('every alert has a severity, a summary and a description', () => {
 
 /** Whether `metric` is documented as specific to the store or to the library. */
 function isSpecificMetric(metric: string): boolean {
-  const page = `docs/${metric.startsWith('raftwright_') ? 'store' : 'library'}/monitoring.md`;
+  const page = `docs/${/^(raftwright|etcd)_/.test(metric) ? 'store' : 'library'}/monitoring.md`;
   return readFileSync(repositoryFile(page), 'utf8').includes(`\`${metric}\``);
 }
 

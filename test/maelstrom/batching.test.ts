@@ -102,6 +102,16 @@ test('one response ends the delay after any number of lost batches', async () =>
   assert.deepEqual(sender.times.slice(-2), [21_000, 21_001]);
 });
 
+test('a response to a forwarded request waits only if several batches are unanswered', async () => {
+  const sender = new Sender(5);
+  await sender.forward(1);
+  sender.send('forwardResponse');
+  await sender.forward(4);
+  sender.send('forwardResponse');
+  await sender.clock.advance(100);
+  assert.deepEqual(sender.times, [0, 1, 9]);
+});
+
 test('acknowledgements, elections and snapshots never wait, and take queued messages along', async () => {
   for (const kind of ['appendResponse', 'preVoteRequest', 'voteResponse', 'snapshotRequest']) {
     const sender = new Sender();

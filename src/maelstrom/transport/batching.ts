@@ -53,7 +53,7 @@ type Role =
   | 'broadcast'
   /** A follower's request on behalf of a client. */
   | 'request'
-  /** A leader's response to a follower's request. In a large cluster it waits like a notice, and otherwise not at all. */
+  /** A leader's response to a follower's request. It leaves at once, but waits like a notice on a backlogged link or in a large cluster. */
   | 'clientResponse'
   /** Waits for the next batch, but gets no response. */
   | 'notice'
@@ -149,8 +149,8 @@ class PeerQueue<Command, Result> {
   /** How long after the previous batch a message may leave. */
   #delayMs(role: Role): number {
     const { clusterSize, electionTimeoutMs } = this.#options;
-    if (role === 'urgent' || (role === 'clientResponse' && clusterSize <= smallClusterSize))
-      return 0;
+    const hasSpareCapacity = this.#unanswered.length <= 1 && clusterSize <= smallClusterSize;
+    if (role === 'urgent' || (role === 'clientResponse' && hasSpareCapacity)) return 0;
     const delayMs = Math.max(
       delayPerBatchMs * (clusterSize - 1) * this.#unanswered.length,
       role === 'broadcast' ? broadcastDelayPerNodeMs * (clusterSize - smallClusterSize) : 0,

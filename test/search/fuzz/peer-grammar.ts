@@ -145,7 +145,8 @@ function loggedCommand(random: Random): object {
   const firstOpen = nextInteger(random, 1, 5);
   const sequence =
     firstOpen + (withProbability(random, 0.05) ? 2 ** 50 : nextInteger(random, 0, 3));
-  const clientCommand = { kind: 'command', session, sequence, firstOpen, command: command(random) };
+  const batch = { $batch: [command(random)] };
+  const clientCommand = { kind: 'command', session, sequence, firstOpen, command: batch };
   const openSession = { kind: 'openSession', owner: { node, life } };
   return pick<object>(random, clientCommand, clientCommand, openSession);
 }
@@ -174,8 +175,8 @@ function outcome(random: Random): object {
   const session = nextInteger(random, 1, 5);
   const sessionResult = pick<object>(
     random,
-    { kind: 'applied', result },
-    { kind: 'answered', result },
+    { kind: 'applied', result: { $batch: [result] } },
+    { kind: 'answered', result: { $batch: [result] } },
     { kind: 'opened', session },
     { kind: 'sessionExpired' },
     { kind: 'forgotten' },

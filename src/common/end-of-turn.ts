@@ -6,6 +6,7 @@
 
 // Avoid the global `setImmediate`, because fake timers in a user's tests would block all writes.
 import { setImmediate } from 'node:timers';
+import { inMicrotask, inNextTick } from './timers.ts';
 
 type Action = () => void;
 
@@ -42,13 +43,31 @@ export const writePhase: Phase = new Phase();
 
 let isDue = false;
 
+/** The socket writes that wait for the next tick, because no phases are scheduled. */
+let sends: Action[] = [];
+
+/** Defers a socket write, so that it includes all messages of this turn. */
+export function deferSend(send: Action): void {
+  if (isDue) writePhase.add(send);
+  else if (sends.push(send) === 1) inNextTick(runSends);
+}
+
+function runSends(): void {
+  const due = sends;
+  sends = [];
+  for (const send of due) send();
+}
+
 /**
- * Defers `write` to the write phase at the end of this event loop iteration. If no phases are scheduled, passes `write`
- * to the scheduler `fallback`.
+ * Defers a log write, so that it shares its fsync with the other writes of this turn. Earlier socket writes go first,
+ * because an fsync may block, and followers should write their logs while the leader writes its own. (Dissertation 10.2.1)
  */
-export function deferToWritePhase(write: Action, fallback: (write: Action) => void): void {
-  if (isDue) writePhase.add(write);
-  else fallback(write);
+export function deferLogWrite(write: Action): void {
+  if (isDue) return writePhase.add(write);
+  inMicrotask(() => {
+    runSends();
+    write();
+  });
 }
 
 function schedule(): void {

@@ -1,8 +1,7 @@
 import { randomBytes } from 'node:crypto';
-import { deferToWritePhase } from '../common/end-of-turn.ts';
+import { deferLogWrite } from '../common/end-of-turn.ts';
 import { messageOf } from '../common/message-of.ts';
 import { checkOptionTypes, type OptionKinds } from '../common/options.ts';
-import { inMicrotask } from '../common/timers.ts';
 import type { LogIndex, SnapshotChunk, SnapshotMeta } from '../raft/index.ts';
 import { failStopDisk } from './disk/fail-stop-disk.ts';
 import { corruptionOf, type FileCorruption, type ScrubStep } from './integrity/file-corruption.ts';
@@ -252,7 +251,7 @@ export class FileStore<Command> implements LogStore<Command> {
   }
 
   #scheduleWork(): void {
-    deferToWritePhase(() => this.#work(), inMicrotask);
+    deferLogWrite(() => this.#work());
   }
 
   #work(): void {

@@ -287,8 +287,7 @@ export class Driver<Command, Query, Result> {
     const { store } = this.#options;
     if (store.checkOwnership === undefined) return true;
     try {
-      if (effects.some(({ kind }) => kind === 'readReady' || kind === 'send'))
-        store.checkOwnership();
+      if (effects.some(mayServeRead)) store.checkOwnership();
       return true;
     } catch (error) {
       this.halt(messageOf(error), error);
@@ -342,4 +341,10 @@ export class Driver<Command, Query, Result> {
     for (const request of this.#pending.values())
       if (request.kind === 'control') request.onOutcome({ kind: 'stopped' });
   }
+}
+
+/** A leader's appends and heartbeats serve no read by themselves: only their responses lead to one. */
+function mayServeRead(effect: Effect<unknown>): boolean {
+  if (effect.kind !== 'send') return effect.kind === 'readReady';
+  return effect.message.kind !== 'appendRequest' && effect.message.kind !== 'heartbeatRequest';
 }

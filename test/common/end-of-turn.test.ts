@@ -4,7 +4,8 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { setImmediate } from 'node:timers/promises';
 import {
-  deferToWritePhase,
+  deferLogWrite,
+  deferSend,
   effectsPhase,
   groupingPhase,
   writePhase,
@@ -51,12 +52,20 @@ test('end of turn: work added to the running phase waits for the next event loop
   }
 });
 
-test('deferToWritePhase defers a write to the end of the turn only if other work is scheduled', async () => {
-  const { done, note: record, turn } = setUp();
-  const atOnce = (write: () => void): void => write();
-  deferToWritePhase(record('alone'), atOnce);
-  effectsPhase.add(record('work'));
-  deferToWritePhase(record('together'), atOnce);
-  assert.deepEqual(done, ['alone']);
-  assert.deepEqual(await turn(), ['alone', 'together', 'work']);
+test('socket writes precede the log write of their turn, even within a microtask', async () => {
+  const calls: string[] = [];
+  await Promise.resolve();
+  deferSend(() => calls.push('send'));
+  deferLogWrite(() => calls.push('log'));
+  await setImmediate();
+  assert.deepEqual(calls, ['send', 'log']);
+});
+
+test('writes wait for the write phase if other work is scheduled', async () => {
+  const calls: string[] = [];
+  groupingPhase.add(() => calls.push('grouping'));
+  deferSend(() => calls.push('send'));
+  deferLogWrite(() => calls.push('log'));
+  await setImmediate();
+  assert.deepEqual(calls, ['grouping', 'send', 'log']);
 });

@@ -27,11 +27,12 @@ function directory(t: TestContext): string {
   return path;
 }
 
-/** A file on a fast disk, so that both the synchronous and the thread pool path are used. */
+/** A file on a fast disk without O_DSYNC, so that `fdatasync` runs both synchronously and in the thread pool. */
 async function openFastFile(
   t: TestContext,
 ): Promise<{ readonly file: DiskFile; readonly path: string }> {
   t.mock.method(performance, 'now', () => 0);
+  t.mock.method(fs.promises, 'statfs', async () => ({ type: 0x6969 }));
   const path = directory(t);
   const file = await nodeDisk(path).open('a file');
   t.after(() => file.close());
@@ -169,6 +170,19 @@ test('with neverWaits, nodeDisk uses O_DSYNC on file systems where that is safe'
   }
   assert.equal(inThisThread.mock.callCount(), 0);
   assert.equal(bytes.length, 2 * manyWrites);
+});
+
+test('a write on a slow disk makes one trip through the thread pool, with O_DSYNC', async (t) => {
+  let nowMs = 0;
+  t.mock.method(performance, 'now', () => (nowMs += 10));
+  t.mock.method(fs.promises, 'statfs', async () => ({ type: 0xef53 }));
+  const opens = t.mock.method(fs, 'open');
+  const file = await nodeDisk(directory(t)).open('a file');
+  t.after(() => file.close());
+  const [writes, syncs] = [t.mock.method(fs, 'write'), t.mock.method(fs, 'fdatasync')];
+  for (let at = 0; at < manyWrites; at++) assert.equal(await persist(file, 'a', at), null);
+  assert.ok(Number(opens.mock.calls.at(-1)?.arguments[1]) & fs.constants.O_DSYNC);
+  assert.deepEqual([writes.mock.callCount(), syncs.mock.callCount()], [manyWrites, 0]);
 });
 
 test('nodeDisk does not retry a failed fsync', async (t) => {

@@ -15,6 +15,7 @@ import { makeDirectories } from './make-directories.ts';
 import { PooledReads, type Read } from './pooled-reads.ts';
 import { makePrivate, privateDirectoryMode, privateFileMode } from './private-files.ts';
 import { QuickReads } from './quick-reads.ts';
+import { SyncScheduler } from './sync-scheduler.ts';
 import { ignoreUnsupportedSync, rename, syncFlags } from './windows-files.ts';
 
 const lockFile = 'lock';
@@ -107,7 +108,7 @@ export function nodeDisk(
       const { O_RDWR, O_CREAT } = fs.constants;
       const fd = await openFile(await privatePathOf(name), O_RDWR | O_CREAT);
       const verifier = new WriteVerifier(directory, name, () => lock);
-      const durableFd = mayBlock ? null : await openForDurableWrites(at(name));
+      const durableFd = await openForDurableWrites(at(name));
       return new NodeFile({ fd, durableFd, mayBlock, observer, verifier, checkLock });
     },
     async openToRead(name) {
@@ -292,19 +293,13 @@ class NodeFile implements DiskFile {
   }
 
   persist(data: Uint8Array, position: number, done: Done): void {
-    const { durableFd, mayBlock, checkLock } = this.#setup;
+    const { mayBlock, checkLock } = this.#setup;
     try {
       checkLock();
     } catch (error) {
       return done(error as Error);
     }
     const startMs = performance.now();
-    if (durableFd !== null) {
-      return writeAll(durableFd, data, position, (failure) => {
-        if (failure !== null) done(failure);
-        else this.#finish(data, position, startMs, startMs, done);
-      });
-    }
     if (!mayBlock || !this.#syncScheduler.shouldSyncInline(data.length)) {
       return this.#persistInThreadPool(data, position, startMs, done);
     }
@@ -320,6 +315,14 @@ class NodeFile implements DiskFile {
   }
 
   #persistInThreadPool(data: Uint8Array, position: number, startMs: number, done: Done): void {
+    const { durableFd } = this.#setup;
+    // O_DSYNC saves a second trip through the thread pool, which takes milliseconds on a busy host.
+    if (durableFd !== null) {
+      return writeAll(durableFd, data, position, (failure) => {
+        if (failure !== null) done(failure);
+        else this.#finish(data, position, startMs, startMs, done);
+      });
+    }
     writeAll(this.#fd, data, position, (writeFailure) => {
       if (writeFailure !== null) return done(writeFailure);
       const writtenMs = performance.now();
@@ -396,35 +399,4 @@ function writeAll(fd: number, data: Uint8Array, position: number, done: Done): v
 
 function zeroWriteError(): Error {
   return new Error('write failed: the disk accepted 0 bytes');
-}
-
-/** An fsync counts as quick up to this duration, in milliseconds, including the thread pool overhead. */
-const maxQuickSyncMs = 1;
-
-/** After this many consecutive fast fsyncs, small writes are synced on the main thread instead of the thread pool. */
-const minConsecutiveQuickSyncs = 8;
-
-/** Writes larger than this many bytes always use the thread pool. */
-const maxQuickBytes = 64 * 1024;
-
-/**
- * Decides whether to fsync on the main thread or in the thread pool.
- *
- * The thread pool adds about 50 microseconds per fsync. If the disk takes 100 microseconds, that is a 50% overhead. If
- * it takes 5,000, the overhead does not matter, and the node can do other work meanwhile. So small writes are synced on
- * the main thread as long as fsyncs are quick. After a slow fsync, several quick ones are needed before the main thread
- * is used again.
- */
-class SyncScheduler {
-  #consecutive = 0;
-
-  /** Whether a write of this size and its sync are expected to be quick. */
-  shouldSyncInline(bytes: number): boolean {
-    return this.#consecutive >= minConsecutiveQuickSyncs && bytes <= maxQuickBytes;
-  }
-
-  /** Records how long a sync took. */
-  record(durationMs: number): void {
-    this.#consecutive = durationMs <= maxQuickSyncMs ? this.#consecutive + 1 : 0;
-  }
 }

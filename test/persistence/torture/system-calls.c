@@ -134,6 +134,14 @@ static void die(void) {
 
 #define HALF(length) ((length) > 1 ? (length) / 2 : (length))
 
+/* A write with O_DSYNC counts as a write and an fdatasync. Call this with the result of the write. */
+static ssize_t synced(int fd, ssize_t written) {
+  if (written <= 0 || !(fcntl(fd, F_GETFL) & O_DSYNC)) return written;
+  const char *due = action_for_fd("fdatasync", fd);
+  if (is(due, "kill") || is(due, "torn") || is(due, "after")) die();
+  return due != NULL && is_error(due) ? -1 : written;
+}
+
 ssize_t write(int fd, const void *data, size_t length) {
   REAL(write);
   const char *due = action_for_fd("write", fd);
@@ -143,13 +151,13 @@ ssize_t write(int fd, const void *data, size_t length) {
 ssize_t pwrite(int fd, const void *data, size_t length, off_t offset) {
   REAL(pwrite);
   const char *due = action_for_fd("write", fd);
-  WRITING(due, length, real(fd, data, length, offset), real(fd, data, HALF(length), offset));
+  WRITING(due, length, synced(fd, real(fd, data, length, offset)), real(fd, data, HALF(length), offset));
 }
 
 ssize_t pwrite64(int fd, const void *data, size_t length, off64_t offset) {
   REAL(pwrite64);
   const char *due = action_for_fd("write", fd);
-  WRITING(due, length, real(fd, data, length, offset), real(fd, data, HALF(length), offset));
+  WRITING(due, length, synced(fd, real(fd, data, length, offset)), real(fd, data, HALF(length), offset));
 }
 
 static size_t length_of(const struct iovec *parts, int number) {

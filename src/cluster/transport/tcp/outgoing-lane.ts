@@ -1,8 +1,7 @@
 /** Writes the frames of one connection to a peer, and records their sizes in the lane's meter. */
 
 import type { Socket } from 'node:net';
-import { deferToWritePhase } from '../../../common/end-of-turn.ts';
-import { inNextTick } from '../../../common/timers.ts';
+import { deferSend } from '../../../common/end-of-turn.ts';
 import type { SendingMeter } from '../lane-meter.ts';
 import { type FrameKind, frame, frameHeader, frames, headerBytes } from './frames.ts';
 
@@ -32,7 +31,7 @@ export class OutgoingLane {
 
   /** Queues a message. All messages of one event loop turn are written to the socket together. */
   send(message: Uint8Array): void {
-    if (this.#unsent.length === 0) deferToWritePhase(() => this.flush(), inNextTick);
+    if (this.#unsent.length === 0) deferSend(() => this.flush());
     this.#unsent.push(message);
     this.#unsentBytes += headerBytes + message.length;
   }

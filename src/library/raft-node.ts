@@ -1,6 +1,5 @@
 /** The interface of a running node. */
 
-import { PendingCount } from '../cluster/replica/pending-count.ts';
 import { messageOf } from '../common/message-of.ts';
 import {
   checkOptionalOptions,
@@ -22,10 +21,11 @@ import {
   unknownOutcomeMessages,
   withNodePrefix,
 } from './errors.ts';
-import type { Formats } from './formats.ts';
-import { asText, bytesOf, encodingErrorOf, type Text, withVersionAtLeast } from './machine/text.ts';
+import type { NodeFormats } from './formats.ts';
+import { encodingErrorOf, payloadBytes, type Text, withVersionAtLeast } from './machine/text.ts';
 import type { QueryRequest } from './machine/text-machine.ts';
 import type { CurrentReplica } from './node/current-replica.ts';
+import type { Operations } from './node/operations.ts';
 import { type TimeLimits, timeLimits } from './node/time-limits.ts';
 import { checkNames, checkTimeout } from './option-checks.ts';
 import type { CorruptionEvent } from './repair/corruption-event.ts';
@@ -35,6 +35,8 @@ export interface OperationOptions {
   /** The timeout in milliseconds. Default: the node's `timeoutMs` option. */
   readonly timeoutMs?: number;
 }
+
+const noOptions: OperationOptions = {};
 
 /** The argument list of `query`. The query may be omitted if its type includes undefined. */
 export type Asking<Query> = undefined extends Query
@@ -50,6 +52,7 @@ export interface NodeStatus extends RaftStatus {
 /** The subset of `NodeSupervisor` that `RaftNode` uses. */
 interface NodeLifecycle<Query> {
   readonly replica: CurrentReplica<Query>;
+  readonly operations: Operations<Query>;
   readonly ending: Shutdown;
   readonly recovery: { readonly hasState: boolean };
   readonly exclusion: string | null;
@@ -64,7 +67,7 @@ export interface NodeParts<Command, Query, Result> {
   readonly lifecycle: NodeLifecycle<Query>;
   /** Queries this node's copy of the machine. */
   readonly answer: (query: Query) => Text;
-  readonly formats: Pick<Formats<Command, Result, unknown>, 'command' | 'result'>;
+  readonly formats: Pick<NodeFormats<Command, Result, unknown>, 'command' | 'result'>;
   readonly backups: { write(path: string, limits: TimeLimits): Promise<Outcome<unknown>> };
   readonly controls: Pick<Controls, 'ask'>;
   readonly warnings: () => readonly string[];
@@ -77,8 +80,6 @@ export interface NodeParts<Command, Query, Result> {
 /** A running node, created by `startNode`. It keeps the process alive until it has stopped. */
 export class RaftNode<Command, Query, Result> {
   readonly #parts: NodeParts<Command, Query, Result>;
-  /** The commands, queries and backups that `leave` waits for. */
-  readonly #pendingCount = new PendingCount();
   #ready: Promise<void> | null = null;
   /** This node's name. */
   readonly id: string;
@@ -119,8 +120,9 @@ export class RaftNode<Command, Query, Result> {
    * @throws TypeError if the command cannot be encoded, in which case it had no effect; or if its result cannot be
    * encoded, in which case the message says that the command took effect
    */
-  async command(command: Command, options: OperationOptions = {}): Promise<Result> {
-    return this.#resultOf(await this.#submit({ kind: 'command', command }, options));
+  async command(command: Command, options?: OperationOptions): Promise<Result> {
+    const outcome = await this.#submitCommand(command, options);
+    return this.#decodeResult(this.#resultOf(outcome), 'command');
   }
 
   /**
@@ -131,7 +133,10 @@ export class RaftNode<Command, Query, Result> {
    * @throws whatever the machine throws
    */
   async query(...[query, options]: Asking<Query>): Promise<Result> {
-    return this.#resultOf(await this.#submit({ kind: 'query', query: query as Query }, options));
+    const request: QueryRequest<Query> = { query: query as Query, failure: null };
+    const outcome = await this.#submitQuery(request, options);
+    if (request.failure !== null) throw request.failure.error;
+    return this.#decodeResult(this.#resultOf(outcome), 'query');
   }
 
   /**
@@ -156,7 +161,7 @@ export class RaftNode<Command, Query, Result> {
         lifecycle.exclusion ?? 'this node is repairing its data',
       );
     }
-    return formats.result.decode(bytesOf(answer(query as Query)));
+    return formats.result.decode(answer(query as Query));
   }
 
   /**
@@ -168,45 +173,39 @@ export class RaftNode<Command, Query, Result> {
    */
   async submit(
     operation: Operation<Command, Query>,
-    options: OperationOptions = {},
+    options?: OperationOptions,
   ): Promise<Outcome<Result>> {
     checkOperation(operation);
-    return this.#submit(operation, options);
-  }
-
-  async #submit(
-    operation: Operation<Command, Query>,
-    options: OperationOptions = {},
-  ): Promise<Outcome<Result>> {
-    const { timeoutMs, limitMs } = this.#limitsOf(options);
-    let request: QueryRequest<Query> | null = null;
-    let encoded: Operation<Text, QueryRequest<Query>>;
-    if (operation.kind === 'command') {
-      encoded = { kind: 'command', command: this.#encodeCommand(operation.command) };
-    } else {
-      request = { query: operation.query, failure: null };
-      encoded = { kind: 'query', query: request };
+    let outcome: Outcome<Text>;
+    if (operation.kind === 'command')
+      outcome = await this.#submitCommand(operation.command, options);
+    else {
+      const request: QueryRequest<Query> = { query: operation.query, failure: null };
+      outcome = await this.#submitQuery(request, options);
+      if (request.failure !== null) throw request.failure.error;
     }
-    const outcome = await this.#track(
-      this.#parts.lifecycle.replica.submit(encoded, timeoutMs, limitMs),
-    );
-    if (request?.failure) throw request.failure.error;
     if (outcome.kind !== 'done') return outcome;
     return { ...outcome, result: this.#decodeResult(outcome.result, operation.kind) };
   }
 
-  #track<Value>(operation: Promise<Value>): Promise<Value> {
-    const end = (): void => this.#pendingCount.end();
-    this.#pendingCount.begin();
-    operation.then(end, end);
-    return operation;
+  #submitCommand(command: Command, options?: OperationOptions): Promise<Outcome<Text>> {
+    const limits = this.#limitsOf(options);
+    const operation = { kind: 'command', command: this.#encodeCommand(command) } as const;
+    return this.#parts.lifecycle.operations.submit(operation, limits);
   }
 
-  #limitsOf(options: OperationOptions): TimeLimits {
-    if (typeof options !== 'object')
-      throw new TypeError('options must be an object: { timeoutMs }');
-    checkOptionalOptions('an operation', options, { timeoutMs: 'number' });
-    const { timeoutMs = this.#parts.timeoutMs } = options;
+  #submitQuery(query: QueryRequest<Query>, options?: OperationOptions): Promise<Outcome<Text>> {
+    const limits = this.#limitsOf(options);
+    return this.#parts.lifecycle.operations.submit({ kind: 'query', query }, limits);
+  }
+
+  #limitsOf(options: OperationOptions | undefined): TimeLimits {
+    if (options !== undefined) {
+      if (typeof options !== 'object')
+        throw new TypeError('options must be an object: { timeoutMs }');
+      checkOptionalOptions('an operation', options, { timeoutMs: 'number' });
+    }
+    const { timeoutMs = this.#parts.timeoutMs } = options ?? noOptions;
     if (timeoutMs !== undefined) checkTimeout(timeoutMs);
     return timeLimits(timeoutMs, this.#parts.lifecycle.replica);
   }
@@ -217,7 +216,7 @@ export class RaftNode<Command, Query, Result> {
     if (encodingError !== null)
       throw new TypeError(`the command has taken effect, but ${encodingError}`);
     try {
-      return this.#parts.formats.result.decode(bytesOf(text));
+      return this.#parts.formats.result.decode(text);
     } catch (error) {
       if (kind === 'query') throw error;
       throw new TypeError(`the command has taken effect, but ${messageOf(error)}`, {
@@ -229,15 +228,14 @@ export class RaftNode<Command, Query, Result> {
   /** @throws TypeError when the command is too long, or its format cannot decode it again */
   #encodeCommand(command: Command): Text {
     const { formats, maxCommandBytes } = this.#parts;
-    const encoded = formats.command.encode(command);
-    const { length: bytes } = encoded;
+    const text = formats.command.encode(command);
+    const bytes = payloadBytes(text);
     if (bytes > maxCommandBytes) {
       throw new TypeError(
         `a command of ${bytes} bytes is too large; maxCommandBytes is ${maxCommandBytes}`,
       );
     }
-    const text = asText(encoded);
-    formats.command.decode(bytesOf(text));
+    formats.command.decode(text);
     return withVersionAtLeast(this.commandVersion, text);
   }
 
@@ -301,8 +299,7 @@ export class RaftNode<Command, Query, Result> {
   }
 
   async #control(request: ControlRequest): Promise<void> {
-    const { ending, replica } = this.#parts.lifecycle;
-    if (ending.hasBegun || replica.isLeaving)
+    if (this.#parts.lifecycle.operations.isClosed)
       throw this.#error('stopped', false, rejectionMessages.stopped);
     const failure = await this.#parts.controls.ask(request);
     if (failure !== null) throw errorOf(failure);
@@ -323,7 +320,10 @@ export class RaftNode<Command, Query, Result> {
     if (typeof path !== 'string' || path === '') {
       throw new TypeError(`backup path must be a non-empty string, got ${describeValue(path)}`);
     }
-    this.#resultOf(await this.#track(this.#parts.backups.write(path, this.#limitsOf(options))));
+    const limits = this.#limitsOf(options);
+    const { pending } = this.#parts.lifecycle.operations;
+    pending.begin();
+    this.#resultOf(await this.#parts.backups.write(path, limits).finally(() => pending.end()));
   }
 
   /**
@@ -331,9 +331,9 @@ export class RaftNode<Command, Query, Result> {
    * or time out. A leader then transfers leadership, so that clients need not wait for an election. `stop` ends the wait.
    */
   async leave(): Promise<void> {
-    const { replica: current } = this.#parts.lifecycle;
-    current.isLeaving = true;
-    await this.#pendingCount.whenZero();
+    const { replica: current, operations } = this.#parts.lifecycle;
+    operations.isClosed = true;
+    await operations.pending.whenZero();
     await current.replica?.prepareToLeave();
     await this.stop();
   }

@@ -11,6 +11,7 @@ import { checkJsonValue } from './json-problem.ts';
 import { containersIn, identitySuffix, restoreIdentities } from './object-identity.ts';
 
 const encoder = new TextEncoder();
+const decoder = new TextDecoder('utf-8', { fatal: true });
 
 /**
  * A format that serializes values as UTF-8 JSON. `encode` throws a TypeError for values that JSON would silently
@@ -20,23 +21,44 @@ const encoder = new TextEncoder();
  * @param parse checks and converts a value; if it throws, `decode` throws too
  */
 export function jsonFormat<T>(parse: (value: Json) => T): SnapshotFormat<T> {
-  return {
+  const strings: StringFormat<T> = {
     encode(value) {
       checkJsonValue(value);
-      return withStringLimit(() => encoder.encode(stringifyJson(value)));
+      return withStringLimit(() => stringifyJson(value));
     },
-    encodeSnapshot(value) {
-      checkJsonValue(value);
-      const suffix = [...identitySuffix(containersIn([value]))];
-      return withStringLimit(() => encoder.encode(stringifyJson(value) + suffix.join('')));
-    },
-    decode(data) {
-      const text = decodeString(data);
+    decode(text) {
       const value = parseJson(text);
       restoreIdentities([value], text);
       return parse(value);
     },
   };
+  const encode = (value: T): Uint8Array => encoder.encode(strings.encode(value));
+  const decode = (data: Uint8Array): T => strings.decode(decodeString(data));
+  stringFormats.set(encode, strings).set(decode, strings);
+  return {
+    encode,
+    encodeSnapshot(value) {
+      const text = strings.encode(value);
+      const suffix = [...identitySuffix(containersIn([value]))];
+      return withStringLimit(() => encoder.encode(text + suffix.join('')));
+    },
+    decode,
+  };
+}
+
+/** A format without its last step, the conversion to UTF-8. */
+export interface StringFormat<T> {
+  encode(value: T): string;
+  decode(text: string): T;
+}
+
+/** Keyed by function, because a program may copy a format and replace one of its functions. */
+const stringFormats = new WeakMap<object, StringFormat<unknown>>();
+
+/** The string form of a format from `jsonFormat`. Null for any other format. */
+export function stringFormatOf<T>({ encode, decode }: SnapshotFormat<T>): StringFormat<T> | null {
+  const strings = stringFormats.get(encode) as StringFormat<T> | undefined;
+  return strings !== undefined && strings === stringFormats.get(decode) ? strings : null;
 }
 
 /** V8's maximum string length, in characters. Each character takes up to three bytes in UTF-8. */
@@ -45,7 +67,7 @@ const maxStringLength = 2 ** 29 - 24;
 function decodeString(data: Uint8Array): string {
   // Above 2 GiB, Node.js silently decodes only part of the input.
   if (data.length > 3 * maxStringLength) throw tooLongError();
-  return withStringLimit(() => new TextDecoder('utf-8', { fatal: true }).decode(data));
+  return withStringLimit(() => decoder.decode(data));
 }
 
 /** @throws RangeError with a clear message when a string becomes too long */

@@ -189,7 +189,7 @@ for (const [name, source] of Object.entries(sources)) {
       return { kind: 'refused', reason: 'timedOut' };
     };
     const options = { host: realHost, machineVersion: 0, cluster: '', appliedIndex: () => 0 };
-    const backups = new Backups({ ...options, replica: { submit } as never });
+    const backups = new Backups({ ...options, operations: { submit } as never });
     await backups.write('unused', { timeoutMs: 1, limitMs: 1 });
     read();
     assert.equal(cursors.opened, 3);

@@ -408,7 +408,7 @@ test('a backup in progress starts over when the node installs a snapshot from th
   let queries = 0;
   const backups = new Backups<undefined>({
     host: realHost,
-    replica: {
+    operations: {
       async submit(operation: Operation<Text, QueryRequest<undefined>>): Promise<Outcome<Text>> {
         assert.ok(operation.kind === 'query');
         queries++;

@@ -3,7 +3,9 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { VirtualClock } from '../../src/lab/model/time/virtual-clock.ts';
+import { withDefaults } from '../../src/library/formats.ts';
 import { bytesFormat, jsonFormat, startNode } from '../../src/library/index.ts';
+import { textBytesFormat } from '../../src/library/machine/text.ts';
 import { advanceUntilSettled, leaderOf, Sum, startSumCluster } from './cluster.ts';
 
 /** A command format that accepts only numbers up to a limit. */
@@ -81,4 +83,24 @@ test('maxCommandBytes limits the encoded size of both text and binary commands',
   );
   await assert.rejects(node.command(new Uint8Array(1001).fill(255)), /a command of 1001 bytes/);
   await node.stop();
+});
+
+test('a copy of a JSON format uses the function that replaces one of its own', () => {
+  const json = jsonFormat((value) => value);
+  const encode = (value: unknown): Uint8Array => json.encode([String(value)]);
+  const { command } = withDefaults({ command: { ...json, encode } });
+  assert.deepEqual(command.decode(command.encode(1)), ['1']);
+});
+
+test('JSON has the same stored form with and without a detour through bytes', () => {
+  const json = jsonFormat((value) => value);
+  const direct = withDefaults({ command: json }).command;
+  const detour = withDefaults({
+    command: { ...json, decode: (data) => json.decode(data) },
+  }).command;
+  for (const value of ['', '\ufeffé😀', '\ud800', { a: [1.5, null, '\0'] }]) {
+    const text = direct.encode(value);
+    assert.equal(text, detour.encode(value));
+    assert.deepEqual(direct.decode(textBytesFormat.decode(textBytesFormat.encode(text))), value);
+  }
 });

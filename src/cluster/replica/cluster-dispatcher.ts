@@ -66,7 +66,7 @@ export class ClusterDispatcher<Command, Query, Result> extends Dispatcher<Comman
     if (!beforeSend || operation?.kind !== 'command' || request.command !== null) return true;
     const command = beforeSend(operation.command);
     if (command === null) this.#hasDeferredCommands = true;
-    else request.operation = { kind: 'command', command };
+    else if (command !== operation.command) request.operation = { kind: 'command', command };
     return command !== null;
   }
 

@@ -4,14 +4,14 @@ import { resolve } from 'node:path';
 import { OpenParts, SnapshotAbortedError } from '../../machine/snapshot-parts.ts';
 import type { Outcome } from '../../replica/index.ts';
 import type { Host } from '../host.ts';
-import type { CurrentReplica } from '../node/current-replica.ts';
+import type { Operations } from '../node/operations.ts';
 import type { TimeLimits } from '../node/time-limits.ts';
 import { chunkBytes } from './backup-format.ts';
 import { writeBackup } from './backup-writing.ts';
 
 export interface BackupsOptions<Query> {
   readonly host: Host;
-  readonly replica: Pick<CurrentReplica<Query>, 'submit'>;
+  readonly operations: Pick<Operations<Query>, 'submit'>;
   readonly machineVersion: number;
   readonly cluster: string;
   /** The index of the last command that the machine has applied. */
@@ -46,8 +46,8 @@ export class Backups<Query> {
     }
   }
 
-  async #write(path: string, { timeoutMs, limitMs }: TimeLimits): Promise<Outcome<unknown>> {
-    const { host, replica, machineVersion, cluster, appliedIndex } = this.#options;
+  async #write(path: string, limits: TimeLimits): Promise<Outcome<unknown>> {
+    const { host, operations, machineVersion, cluster, appliedIndex } = this.#options;
     for (;;) {
       let parts = new OpenParts([]);
       let index = 0;
@@ -61,7 +61,7 @@ export class Backups<Query> {
       };
       const request = { take, failure: null as { readonly error: unknown } | null };
       try {
-        const outcome = await replica.submit({ kind: 'query', query: request }, timeoutMs, limitMs);
+        const outcome = await operations.submit({ kind: 'query', query: request }, limits);
         isAnswered = true;
         if (request.failure !== null) throw request.failure.error;
         if (outcome.kind !== 'done') return outcome;

@@ -10,9 +10,9 @@
  * Snapshots include the digests of the node that took them, so a wrong state cannot escape through a restore.
  */
 
-import type { Format } from '../formats.ts';
+import type { TextFormat } from '../formats.ts';
 import type { InternalCommand } from '../machine/internal-commands.ts';
-import { bytesOf, encodingErrorOf, type Text } from '../machine/text.ts';
+import { encodingErrorOf, type Text } from '../machine/text.ts';
 import type { Divergence } from './divergence.ts';
 import { hashOfSequence } from './fingerprint.ts';
 import { contradict, type ResultDigest, ResultHasher } from './result-digest.ts';
@@ -38,7 +38,7 @@ export interface SavedResults {
 
 export interface ResultCheckOptions {
   readonly id: string;
-  readonly format: Format<unknown>;
+  readonly format: TextFormat<unknown>;
   readonly verdict: Verdict;
 }
 
@@ -69,7 +69,7 @@ export class ResultCheck {
     this.#hasNewResults = true;
     try {
       if (encodingErrorOf(result) === null)
-        return this.#hasher.add(this.#options.format.decode(bytesOf(result)), index);
+        return this.#hasher.add(this.#options.format.decode(result), index);
     } catch {
       // The client has received the same error.
     }

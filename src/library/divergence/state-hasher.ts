@@ -4,7 +4,7 @@ import { createHash } from 'node:crypto';
 import { messageOf } from '../../common/message-of.ts';
 import { withoutIdentitySuffix } from '../../machine/object-identity.ts';
 import type { Clock } from '../../replica/index.ts';
-import type { Formats } from '../formats.ts';
+import type { NodeFormats } from '../formats.ts';
 import type { StateHash } from '../machine/internal-commands.ts';
 import type { Warnings } from '../warnings.ts';
 import { fingerprintOfSnapshot } from './fingerprint.ts';
@@ -53,7 +53,7 @@ export interface StateHasherOptions {
    * The machine to hash. Its first snapshot part contains the sessions, and the other parts the user's state machine.
    */
   readonly machine: { snapshotParts(): Iterable<Uint8Array> };
-  readonly formats: Formats<unknown, unknown, unknown>;
+  readonly formats: NodeFormats<unknown, unknown, unknown>;
   /** The version of the machine; 0 for none. */
   readonly version: number;
   readonly clock: Clock;

@@ -3,8 +3,8 @@
  * recomputes it during the replay.
  */
 
-import type { Format } from '../formats.ts';
-import { bytesOf, encodingErrorOf, type Text } from '../machine/text.ts';
+import type { TextFormat } from '../formats.ts';
+import { encodingErrorOf, type Text } from '../machine/text.ts';
 import { type Fingerprint, fingerprintOf } from './fingerprint.ts';
 
 const maxResults = 8;
@@ -31,13 +31,13 @@ export class StoredResults {
     this.#startsWindow = false;
   }
 
-  fingerprint(format: Format<unknown>): Fingerprint | null {
+  fingerprint(format: TextFormat<unknown>): Fingerprint | null {
     const isComparable = (text: Text | null): text is Text =>
       text !== null && encodingErrorOf(text) === null && text.length <= maxResultLength;
     const results = this.#results;
     if (!results.every(isComparable)) return null;
     try {
-      return fingerprintOf(results.map((text) => format.decode(bytesOf(text))));
+      return fingerprintOf(results.map((text) => format.decode(text)));
     } catch {
       return null;
     }

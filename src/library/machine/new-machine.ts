@@ -5,7 +5,7 @@ import { closestName, describeValue, memberNames } from '../../common/options.ts
 import { EncodedSnapshots } from '../../machine/encoded-snapshots.ts';
 import type { StateMachine } from '../../machine/machine.ts';
 import { fingerprintOfSnapshot } from '../divergence/fingerprint.ts';
-import type { Formats } from '../formats.ts';
+import type { NodeFormats } from '../formats.ts';
 
 /** The state machine instances that have been given to a node. They hold state, so no other node may use them. */
 const usedMachines = new WeakSet<object>();
@@ -17,7 +17,7 @@ const usedMachines = new WeakSet<object>();
  */
 export function newMachine<Command, Query, Result, Snapshot>(
   create: () => StateMachine<Command, Query, Result, Snapshot>,
-  formats: Formats<Command, Result, Snapshot>,
+  formats: NodeFormats<Command, Result, Snapshot>,
 ): {
   readonly machine: StateMachine<Command, Query, Result, Snapshot>;
   readonly firstSnapshot: Uint8Array;

@@ -13,7 +13,7 @@ import {
 import type { Entry } from '../../raft/index.ts';
 import type { MachineChecks } from '../divergence/machine-checks.ts';
 import { plainError } from '../errors.ts';
-import type { Format } from '../formats.ts';
+import type { TextFormat } from '../formats.ts';
 import type { InitialRecord, InitialState } from './initial-state.ts';
 import {
   type InternalCommand,
@@ -33,7 +33,7 @@ import {
   hasCompleteRegistry,
   type RegistrySnapshot,
 } from './registry-snapshot.ts';
-import { bytesOf, type Text, versionOf } from './text.ts';
+import { type Text, versionOf } from './text.ts';
 import type { QueryRequest } from './text-machine.ts';
 
 export interface RegistryMachineOptions<Query> {
@@ -135,10 +135,10 @@ export class RegistryMachine<Query>
    *
    * @throws Error if the command must not be appended, because it would stop every node that applies it
    */
-  checkCommand(text: Text, format: Format<unknown>): void {
+  checkCommand(text: Text, format: TextFormat<unknown>): void {
     if (isInternalCommand(text)) return void parseInternalCommand(text);
     this.#checkVersion(versionOf(text), 'commands');
-    format.decode(bytesOf(text));
+    format.decode(text);
   }
 
   /**

@@ -9,30 +9,30 @@ import { EncodedSnapshots } from '../../machine/encoded-snapshots.ts';
 import type { Assembler, MachineFiles, StateMachine } from '../../machine/machine.ts';
 import { OpenParts } from '../../machine/snapshot-parts.ts';
 import type { RestoreCheck } from '../divergence/restore-check.ts';
-import type { Formats } from '../formats.ts';
+import type { NodeFormats } from '../formats.ts';
 import { isInternalCommand } from './internal-commands.ts';
-import { asText, bytesOf, errorText, previewText, type Text, versionOf } from './text.ts';
+import { emptyText, errorText, previewText, type Text, versionOf } from './text.ts';
 
 /** A query to the local machine. `failure` receives the error if the machine throws. */
 export type QueryRequest<Query> = {
   failure: { readonly error: unknown } | null;
 } & (
   | { readonly query: Query }
+  /** Runs other requests, in a batch: see query-batches.ts. */
+  | { readonly run: () => void }
   /** Requests a snapshot for a backup. Its parts can be read while further commands are applied, until a restore. */
   | { readonly take: (parts: Iterable<Uint8Array>) => void }
 );
 
-const emptyResult = asText(new Uint8Array(0));
-
 /** The result of an internal command. The user's machine never sees such commands. */
-export const internalResult: Text = 'n' as Text;
+const internalResult: Text = 'n' as Text;
 
 /** A `TextMachine`, whatever the types of the user's machine are. */
 export type AnyTextMachine<Query> = StateMachine<Text, QueryRequest<Query>, Text, Uint8Array>;
 
 export interface TextMachineOptions<Command, Query, Result, Snapshot> {
   readonly machine: StateMachine<Command, Query, Result, Snapshot>;
-  readonly formats: Formats<Command, Result, Snapshot>;
+  readonly formats: NodeFormats<Command, Result, Snapshot>;
   readonly hasVersion?: boolean;
   readonly restoreCheck?: RestoreCheck | null;
   /** Called after each command that has taken effect, except internal commands. */
@@ -41,7 +41,7 @@ export interface TextMachineOptions<Command, Query, Result, Snapshot> {
 
 export class TextMachine<Command, Query, Result, Snapshot> implements AnyTextMachine<Query> {
   readonly #machine: StateMachine<Command, Query, Result, Snapshot>;
-  readonly #formats: Formats<Command, Result, Snapshot>;
+  readonly #formats: NodeFormats<Command, Result, Snapshot>;
   readonly #snapshots: EncodedSnapshots<Command, Query, Result, Snapshot>;
   readonly #hasVersion: boolean;
   readonly #restoreCheck: RestoreCheck | null;
@@ -61,7 +61,7 @@ export class TextMachine<Command, Query, Result, Snapshot> implements AnyTextMac
     this.#onApplied = onApplied;
     this.#snapshots = new EncodedSnapshots(machine, formats.snapshot);
     if (machine.prepare !== undefined) {
-      const decode = (text: Text): Command => formats.command.decode(bytesOf(text));
+      const decode = (text: Text): Command => formats.command.decode(text);
       this.prepare = (texts) =>
         machine.prepare?.(texts.filter((text) => !isInternalCommand(text)).map(decode)) ?? null;
     }
@@ -87,7 +87,7 @@ export class TextMachine<Command, Query, Result, Snapshot> implements AnyTextMac
     if (isInternalCommand(text)) return internalResult;
     let result: Result;
     try {
-      result = this.#execute(this.#formats.command.decode(bytesOf(text)), versionOf(text));
+      result = this.#execute(this.#formats.command.decode(text), versionOf(text));
     } catch (error) {
       const failure = new Error(
         `the machine threw while applying the command ${previewText(text)}: ${messageOf(error)}. ` +
@@ -107,7 +107,7 @@ export class TextMachine<Command, Query, Result, Snapshot> implements AnyTextMac
 
   #encodeResult(result: Result): Text {
     try {
-      return asText(this.#formats.result.encode(result));
+      return this.#formats.result.encode(result);
     } catch (error) {
       // The command has already taken effect, so do not stop the node. Only report the encoding error to the client.
       return errorText(messageOf(error));
@@ -120,27 +120,32 @@ export class TextMachine<Command, Query, Result, Snapshot> implements AnyTextMac
 
   /** Runs a query. An exception is passed to the caller and does not stop the node, because queries change no state. */
   query(request: QueryRequest<Query>): Text {
-    if (request.failure !== null) return emptyResult; // `prepareQuery` has failed
+    if (request.failure !== null) return emptyText; // `prepareQuery` has failed
     try {
       if ('query' in request) return this.queryLocal(request.query);
-      if (this.files !== undefined) {
-        throw new Error(
-          'a backup cannot include the files of a machine: copy a snapshot of them instead',
-        );
-      }
-      const parts = new OpenParts(this.snapshotParts());
-      this.#backups = [...this.#backups.filter(({ isOpen }) => isOpen), parts];
-      request.take(parts);
-      return emptyResult;
+      if ('run' in request) request.run();
+      else request.take(this.#openBackup());
+      return emptyText;
     } catch (error) {
       request.failure = { error };
-      return emptyResult;
+      return emptyText;
     }
+  }
+
+  #openBackup(): OpenParts {
+    if (this.files !== undefined) {
+      throw new Error(
+        'a backup cannot include the files of a machine: copy a snapshot of them instead',
+      );
+    }
+    const parts = new OpenParts(this.snapshotParts());
+    this.#backups = [...this.#backups.filter(({ isOpen }) => isOpen), parts];
+    return parts;
   }
 
   /** Queries the machine's current state. */
   queryLocal(query: Query): Text {
-    return asText(this.#formats.result.encode(this.#machine.query(query)));
+    return this.#formats.result.encode(this.#machine.query(query));
   }
 
   snapshot(): Uint8Array {

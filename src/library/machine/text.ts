@@ -8,6 +8,7 @@
  */
 
 import { isUtf8 } from 'node:buffer';
+import { asBuffer } from '../../common/as-buffer.ts';
 import type { SnapshotFormat } from '../../machine/encoded-snapshots.ts';
 
 declare const brand: unique symbol;
@@ -16,13 +17,31 @@ declare const brand: unique symbol;
 export type Text = string & { readonly [brand]: 'Text' };
 
 export function asText(bytes: Uint8Array): Text {
-  const buffer = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength);
+  const buffer = asBuffer(bytes);
   return (isUtf8(buffer) ? `u${buffer.toString()}` : `b${buffer.toString('base64')}`) as Text;
 }
 
 export function bytesOf(text: Text): Uint8Array {
   const start = tagOffset(text);
   return Buffer.from(text.slice(start + 1), text[start] === 'u' ? 'utf8' : 'base64');
+}
+
+/** Encodes the UTF-8 bytes of a well-formed string. */
+export const stringAsText = (string: string): Text => `u${string}` as Text;
+
+/** The payload as a string, or null if it is not UTF-8. */
+export function stringOf(text: Text): string | null {
+  const start = tagOffset(text);
+  return text[start] === 'u' ? text.slice(start + 1) : null;
+}
+
+/** Encodes zero bytes. */
+export const emptyText: Text = stringAsText('');
+
+/** The length of `bytesOf(text)`. */
+export function payloadBytes(text: Text): number {
+  const start = tagOffset(text);
+  return Buffer.byteLength(text.slice(start + 1), text[start] === 'u' ? 'utf8' : 'base64');
 }
 
 /** The offset of the type tag, which follows the optional version. */
@@ -34,13 +53,14 @@ function tagOffset(text: Text): number {
 
 /** Raises the machine version of a command, unless it is that high already. */
 export function withVersionAtLeast(version: number, command: Text): Text {
-  if (version <= versionOf(command)) return command;
+  if (version === 0 || version <= versionOf(command)) return command;
   return `${version}${command.slice(tagOffset(command))}` as Text;
 }
 
 /** The machine version that a command was written for; 0 for none. */
 export function versionOf(command: Text): number {
-  return Number(command.slice(0, tagOffset(command)));
+  const digits = tagOffset(command);
+  return digits === 0 ? 0 : Number(command.slice(0, digits));
 }
 
 /** Creates the error placeholder for a result that cannot be encoded. */
@@ -56,9 +76,11 @@ export function encodingErrorOf(text: Text): string | null {
 /** Converts a `Text` to UTF-8 bytes and back, without decoding its payload. */
 export const textFormat: SnapshotFormat<Text> = {
   encode: (text) => Buffer.from(text),
-  decode: ({ buffer, byteOffset, byteLength }) =>
-    parseText(Buffer.from(buffer, byteOffset, byteLength).toString()),
+  decode: (bytes) => parseText(asBuffer(bytes).toString()),
 };
+
+/** Nine digits and the type tag. */
+const maxHeadLength = 10;
 
 /**
  * The binary encoding for logs and messages: the version and type tag in ASCII, a zero byte, and the raw payload.
@@ -66,16 +88,22 @@ export const textFormat: SnapshotFormat<Text> = {
 export const textBytesFormat: SnapshotFormat<Text> = {
   encode(text) {
     const start = tagOffset(text) + 1;
-    const head = Buffer.from(`${text.slice(0, start)}\0`);
-    const hasBytes = text[start - 1] === 'b';
-    return Buffer.concat([head, Buffer.from(text.slice(start), hasBytes ? 'base64' : 'utf8')]);
+    const encoding = text[start - 1] === 'b' ? 'base64' : 'utf8';
+    const payload = text.slice(start);
+    const bytes = Buffer.allocUnsafe(start + 1 + Buffer.byteLength(payload, encoding));
+    for (let at = 0; at < start; at++) bytes[at] = text.charCodeAt(at);
+    bytes[start] = 0;
+    const end = start + 1 + bytes.write(payload, start + 1, encoding);
+    return end === bytes.length ? bytes : bytes.subarray(0, end);
   },
-  decode({ buffer, byteOffset, byteLength }) {
-    const bytes = Buffer.from(buffer, byteOffset, byteLength);
-    const end = bytes.indexOf(0);
-    const head = bytes.toString('latin1', 0, end);
+  decode(data) {
+    const bytes = asBuffer(data);
+    let head = '';
+    while (head.length <= maxHeadLength && bytes[head.length])
+      head += String.fromCharCode(bytes[head.length] as number);
     const encoding = head.endsWith('b') ? 'base64' : 'utf8';
-    return parseText(end < 1 ? null : head + bytes.toString(encoding, end + 1));
+    parseText(bytes[head.length] === 0 ? head : null);
+    return (head + bytes.toString(encoding, head.length + 1)) as Text;
   },
 };
 

@@ -162,7 +162,7 @@ function createAdminServices<Query>(
     }),
     backups: new Backups({
       host,
-      replica,
+      operations: supervisor.operations,
       machineVersion,
       cluster: clusterOf(options),
       appliedIndex: () => appliedIndexOf(supervisor),

@@ -1,18 +1,18 @@
 /** Tells an observer how the state machine's state changes: by a command, or by a snapshot. */
 
-import type { Formats } from '../formats.ts';
-import { bytesOf, encodingErrorOf, type Text } from '../machine/text.ts';
+import type { NodeFormats } from '../formats.ts';
+import { encodingErrorOf, type Text } from '../machine/text.ts';
 import type { NodeObserver } from '../node-options.ts';
 
 export class CommandEvents<Command, Result> {
   readonly #observer: NodeObserver<Command, Result>;
-  readonly #formats: Pick<Formats<Command, Result, unknown>, 'command' | 'result'>;
+  readonly #formats: Pick<NodeFormats<Command, Result, unknown>, 'command' | 'result'>;
   /** A node replays its log after repairing corrupt files. The events up to this index were already reported. */
   #lastIndex = 0;
 
   constructor(
     observer: NodeObserver<Command, Result>,
-    formats: Pick<Formats<Command, Result, unknown>, 'command' | 'result'>,
+    formats: Pick<NodeFormats<Command, Result, unknown>, 'command' | 'result'>,
   ) {
     this.#observer = observer;
     this.#formats = formats;
@@ -21,7 +21,7 @@ export class CommandEvents<Command, Result> {
   onCommand(command: Text, result: Text, index: number): void {
     if (!this.#advancesTo(index)) return;
     // Give the observer freshly decoded copies, because the state machine may hold references to the originals.
-    const decoded = this.#formats.command.decode(bytesOf(command));
+    const decoded = this.#formats.command.decode(command);
     this.#observer.onCommand?.(decoded, this.#decodeResult(result), index);
   }
 
@@ -40,7 +40,7 @@ export class CommandEvents<Command, Result> {
     const none = undefined as Result;
     if (encodingErrorOf(text) !== null) return none;
     try {
-      return this.#formats.result.decode(bytesOf(text));
+      return this.#formats.result.decode(text);
     } catch {
       return none;
     }

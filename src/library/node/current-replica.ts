@@ -10,12 +10,12 @@ import type {
   Clock,
   ControlOutcome,
   LinkMeasures,
-  Observer,
   Operation,
   Outcome,
 } from '../../replica/index.ts';
 import type { Text } from '../machine/text.ts';
 import type { QueryRequest } from '../machine/text-machine.ts';
+import type { TimeLimits } from './time-limits.ts';
 
 export type TextReplica<Query> = ClusterReplica<Text, QueryRequest<Query>, Text>;
 
@@ -25,10 +25,6 @@ export interface CurrentReplicaOptions {
   readonly clock: Clock;
   /** The status of a node that has had no replica yet. */
   readonly initialStatus: RaftStatus;
-  /**
-   * Notified when this class itself rejects an operation or times it out, because no replica reports such operations.
-   */
-  readonly observer: Pick<Observer, 'onAnswered'>;
   /** Whether the state is wrong or disputed. Operations then wait until the node stops, or `wake` is called. */
   readonly hasDiverged: () => boolean;
 }
@@ -40,8 +36,6 @@ export class CurrentReplica<Query> {
   #lastStatus: RaftStatus;
   /** Callbacks that wake the operations waiting for a replica, in order of arrival. */
   readonly #waiting = new Set<() => void>();
-  /** Whether new operations are refused, because the node is about to stop. */
-  isLeaving = false;
 
   constructor(options: CurrentReplicaOptions) {
     this.#options = options;
@@ -83,39 +77,34 @@ export class CurrentReplica<Query> {
     for (const wake of this.#waiting) wake();
   }
 
-  /** See `Replica.submit`. */
-  async submit(
+  /** Like `Replica.submit`, for an operation that began at `startMs`. Calls `done` once. */
+  submit(
     operation: Operation<Text, QueryRequest<Query>>,
-    timeoutMs: number,
-    limitMs: number,
-  ): Promise<Outcome<Text>> {
-    const { clock, observer, hasDiverged } = this.#options;
-    const startMs = clock.now();
-    const end = (outcome: Outcome<Text>): Outcome<Text> => {
-      observer.onAnswered?.(operation.kind, outcome, clock.now() - startMs);
-      return outcome;
-    };
-    if (this.isLeaving) return end({ kind: 'refused', reason: 'stopped' });
-    for (let usedMs = 0; ; usedMs = clock.now() - startMs) {
-      const replica = this.#replica;
-      if (replica !== null && !hasDiverged()) {
-        const outcome = await replica.submit(
-          operation,
-          timeoutMs - usedMs,
-          undefined,
-          limitMs - usedMs,
-        );
-        // Check again: while the query waited, the node may have applied entries that prove its state has diverged.
-        if (operation.kind === 'query' && outcome.kind === 'done' && hasDiverged()) continue;
-        if (replica === this.#replica || !isStoppedOutcome(outcome)) return outcome;
-        // Only the replica was stopped, not the node. Report a timeout, because the result will never arrive.
-        if (outcome.kind === 'unknown') return end({ kind: 'unknown', reason: 'timedOut' });
-      } else if (this.#lastStatus.haltReason !== null)
-        return end({ kind: 'refused', reason: 'stopped' });
-      else if (!(await this.#waitForReplica(timeoutMs - usedMs))) {
-        return end(unavailable);
-      }
+    limits: TimeLimits,
+    startMs: number,
+    done: (outcome: Outcome<Text>) => void,
+  ): void {
+    const { clock, hasDiverged } = this.#options;
+    const usedMs = clock.now() - startMs;
+    const timeoutMs = limits.timeoutMs - usedMs;
+    const replica = this.#replica;
+    if (replica === null || hasDiverged()) {
+      if (this.#lastStatus.haltReason !== null) return done({ kind: 'refused', reason: 'stopped' });
+      return void this.#waitForReplica(timeoutMs).then((isInTime) =>
+        isInTime ? this.submit(operation, limits, startMs, done) : done(unavailable),
+      );
     }
+    void replica
+      .submit(operation, timeoutMs, undefined, limits.limitMs - usedMs)
+      .then((outcome) => {
+        // Check again: while the query waited, the node may have applied entries that prove its state has diverged.
+        const isDisputed = operation.kind === 'query' && outcome.kind === 'done' && hasDiverged();
+        const isRetired = replica !== this.#replica && isStoppedOutcome(outcome);
+        if (!isDisputed && !isRetired) done(outcome);
+        // Only the replica was stopped, not the node. Report a timeout, because the result will never arrive.
+        else if (outcome.kind === 'unknown') done({ kind: 'unknown', reason: 'timedOut' });
+        else this.submit(operation, limits, startMs, done);
+      });
   }
 
   /** Resolves with false if `wake` is not called within this time. */
@@ -163,5 +152,5 @@ export class CurrentReplica<Query> {
 }
 
 /** Whether an operation has ended because its replica has stopped. */
-export const isStoppedOutcome = (outcome: Outcome<unknown>): boolean =>
+const isStoppedOutcome = (outcome: Outcome<unknown>): boolean =>
   outcome.kind !== 'done' && outcome.reason === 'stopped';

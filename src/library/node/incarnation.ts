@@ -16,7 +16,7 @@ import { type Clock, joinObservers, type Observer, type PeerMessage } from '../.
 import { initializedLog, isCampaignWithBackup } from '../backup/starting-state.ts';
 import { MachineChecks } from '../divergence/machine-checks.ts';
 import type { RestoreCheck } from '../divergence/restore-check.ts';
-import type { Formats } from '../formats.ts';
+import type { NodeFormats } from '../formats.ts';
 import type { Host } from '../host.ts';
 import type { Instruments } from '../instruments.ts';
 import { CommandVersions } from '../machine/command-versions.ts';
@@ -53,7 +53,7 @@ export interface SharedNodeParts<Query> {
   readonly host: Host;
   readonly node: CommonOptions;
   readonly machine: AnyTextMachine<Query>;
-  readonly formats: Formats<unknown, unknown, unknown>;
+  readonly formats: NodeFormats<unknown, unknown, unknown>;
   readonly initialState: InitialState;
   readonly restoreCheck: RestoreCheck | null;
   /** Called when the machine's state has been replaced by a snapshot. */

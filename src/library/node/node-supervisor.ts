@@ -5,23 +5,24 @@
 
 import type { OwnCluster } from '../../cluster/identity/index.ts';
 import { LifeCycle, type LifeCycleStep } from '../../cluster/startup/life-cycle.ts';
-import { messageOf } from '../../common/message-of.ts';
+import { messageOf, stackOf } from '../../common/message-of.ts';
 import { isError } from '../../common/realm.ts';
 import { Shutdown } from '../../common/shutdown.ts';
 import { nodeHealth } from '../../observe/instruments/health.ts';
 import { corruptionOf } from '../../persistence/integrity/file-corruption.ts';
 import { asNodeId, membershipOf, Raft, type RoleChange } from '../../raft/index.ts';
 import { joinObservers, type Observer } from '../../replica/index.ts';
+import { defaultMaxOpenRequests } from '../../replica/replica-options.ts';
 import { isRestoredTerm } from '../backup/starting-state.ts';
 import { checkRecoveryOptions } from '../backup/survivor.ts';
 import type { Readiness } from '../instruments.ts';
-import { internalResult } from '../machine/text-machine.ts';
 import { Recovery } from '../repair/recovery.ts';
 import { repairRequesterOf } from '../repair/repair-requester.ts';
-import { CurrentReplica, isStoppedOutcome } from './current-replica.ts';
+import { CurrentReplica } from './current-replica.ts';
 import { ForeignPeers } from './foreign-peers.ts';
 import { Incarnation, type SharedNodeParts } from './incarnation.ts';
 import { exclusionOf } from './node-guard.ts';
+import { Operations } from './operations.ts';
 
 export interface NodeSupervisorOptions<Query> extends SharedNodeParts<Query> {
   readonly seed: number;
@@ -35,6 +36,7 @@ const readyPollMs = 20;
 
 export class NodeSupervisor<Query> {
   readonly replica: CurrentReplica<Query>;
+  readonly operations: Operations<Query>;
   readonly ending: Shutdown = new Shutdown();
   readonly recovery: Recovery;
   /** The current incarnation, or the last one. */
@@ -59,8 +61,15 @@ export class NodeSupervisor<Query> {
     this.replica = new CurrentReplica({
       clock,
       initialStatus,
-      observer: node.observer ?? {},
       hasDiverged: () => this.wrongState !== null,
+    });
+    this.operations = new Operations({
+      clock,
+      replica: this.replica,
+      machine: options.machine,
+      maxOpenRequests: node.maxOpenRequests ?? defaultMaxOpenRequests,
+      observer: joinObservers(options.instruments.observer, node.observer ?? {}),
+      onObserverError: (error) => this.#halt(stackOf(error)),
     });
     this.recovery = new Recovery(clock, reports);
     this.#foreignPeers = new ForeignPeers({
@@ -119,6 +128,7 @@ export class NodeSupervisor<Query> {
     const { onShutdown, instruments } = this.#options;
     void this.ending.end([onShutdown, () => this.#running, async () => instruments.end()]);
     this.replica.stop(reason);
+    this.operations.stop();
     this.recovery.stop();
     this.#lifeCycle.stop();
   }
@@ -258,31 +268,22 @@ export class NodeSupervisor<Query> {
   }
 
   /**
-   * Combines the metrics observer and the application's observer for a replica. Each operation is reported only once,
-   * and a halted replica is reported only if the whole node stops. `CommandEvents` reports restored snapshots.
+   * Combines the metrics observer and the application's observer for a replica. A halted replica is reported only if
+   * the whole node stops. `CommandEvents` reports restored snapshots, and `Operations` reports outcomes.
    */
   #observer(): Observer {
     const { node, instruments } = this.#options;
     const {
       onHalted: _,
       onSnapshotRestored: __,
-      onAnswered,
+      onAnswered: ___,
       ...rest
     } = joinObservers(instruments.observer, node.observer ?? {}, {
       onRoleChange: (change) => {
         this.#role = change;
       },
     });
-    if (onAnswered === undefined) return rest;
-    return {
-      ...rest,
-      onAnswered: (kind, outcome, durationMs) => {
-        // Internal commands are not reported as operations of the application.
-        const isInternal = outcome.kind === 'done' && outcome.result === internalResult;
-        const keepsRunning = this.#nextStep !== null && isStoppedOutcome(outcome);
-        if (!isInternal && !keepsRunning) onAnswered(kind, outcome, durationMs);
-      },
-    };
+    return rest;
   }
 
   #onHalted({ monitor, registry }: Incarnation<Query>, reason: string, cause: unknown): void {

@@ -1,6 +1,6 @@
 /**
- * Builds etcd and the Go programs in test/benchmarks with optimizations, from the Go modules of test/support/etcd. The
- * first build of etcd takes minutes.
+ * Builds etcd and the Go programs in test/benchmarks with optimizations, by default from the Go modules of
+ * test/support/etcd. The first build of etcd takes minutes.
  */
 
 import { execFileSync } from 'node:child_process';
@@ -9,15 +9,15 @@ import { join } from 'node:path';
 import { repositoryFile } from '../support/process.ts';
 
 /** Builds a Go program, and returns the path of its executable. */
-function build(name: string, sources: readonly string[]): string {
+function build(name: string, sources: readonly string[], module = 'test/support/etcd'): string {
   const file = repositoryFile(`.tools/bench/${name}`);
   try {
     execFileSync('go', ['build', '-buildvcs=false', '-trimpath', '-o', file, ...sources], {
-      cwd: repositoryFile('test/support/etcd'),
+      cwd: repositoryFile(module),
       env: { ...process.env, CGO_ENABLED: '0' },
     });
   } catch (cause) {
-    throw new Error(`cannot build ${name}: install the Go version in test/support/etcd/go.mod`, {
+    throw new Error(`cannot build ${name}: install the Go version in ${module}/go.mod`, {
       cause,
     });
   }
@@ -32,14 +32,27 @@ function buildFolder(name: string): string {
 
 export const buildLoad = (): string => buildFolder('load');
 
-/** Builds the lin-kv node on etcd-io/raft, and returns its path with the versions of the library and of Go. */
-export function buildEtcdRaftNode(): { bin: string; raftVersion: string; goVersion: string } {
-  const bin = buildFolder('etcd-raft-node');
+/** A program on another Raft library, with the versions of that library and of Go. */
+interface Peer {
+  readonly bin: string;
+  readonly raftVersion: string;
+  readonly goVersion: string;
+}
+
+function describePeer(bin: string, library: string): Peer {
   const buildInfo = `${execFileSync('go', ['version', '-m', bin])}`;
   const [, goVersion, raftVersion] =
-    /: go(\S+).*go\.etcd\.io\/raft\/v3\sv(\S+)/s.exec(buildInfo) ?? [];
+    new RegExp(`: go(\\S+).*${library}\\sv(\\S+)`, 's').exec(buildInfo) ?? [];
   if (goVersion !== undefined && raftVersion !== undefined) return { bin, raftVersion, goVersion };
-  throw new Error(`cannot find the versions of Go and etcd-io/raft in: ${buildInfo}`);
+  throw new Error(`cannot find the versions of Go and ${library} in: ${buildInfo}`);
+}
+
+export const buildEtcdRaftNode = (): Peer =>
+  describePeer(buildFolder('etcd-raft-node'), 'go.etcd.io/raft/v3');
+
+export function buildHashicorpCounter(): Peer {
+  const bin = build('hashicorp-counter', ['.'], 'test/benchmarks/hashicorp-counter');
+  return describePeer(bin, 'github.com/hashicorp/raft');
 }
 
 export interface Program {

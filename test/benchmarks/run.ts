@@ -16,6 +16,7 @@ import { failover } from './failover.ts';
 import { growth } from './growth.ts';
 import { http } from './http.ts';
 import { latency } from './latency.ts';
+import { library } from './library.ts';
 import { loop } from './loop.ts';
 import { networks } from './networks.ts';
 import { nodes } from './nodes.ts';
@@ -32,7 +33,15 @@ import { store } from './store.ts';
 import { workloads } from './workloads.ts';
 
 /** The benchmarks that have a section on the page, in its order. */
-const published: readonly Benchmark[] = [etcdRaft, failover, sizes, store, overload, engine];
+const published: readonly Benchmark[] = [
+  etcdRaft,
+  failover,
+  sizes,
+  library,
+  store,
+  overload,
+  engine,
+];
 
 /** The results of the additional benchmarks are only printed. */
 const benchmarks: readonly Benchmark[] = [

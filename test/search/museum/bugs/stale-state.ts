@@ -298,7 +298,7 @@ export const staleState: readonly SeededBug[] = [
     file: 'replica/driver.ts',
     find: "this.step(input(this.#open({ kind: 'control', onOutcome })))",
     replace:
-      "{\n      this.#nextRequestId--;\n      this.step(input(this.#open({ kind: 'control', onOutcome })));\n    }",
+      "{\n      this.#nextRequestId = 1;\n      this.step(input(this.#open({ kind: 'control', onOutcome })));\n    }",
     caughtBy: {
       stories: staleStateTest(
         'the rejection of a membership change is not attributed to a client request',

@@ -14,15 +14,14 @@ import { workloads } from '../check/workloads/index.ts';
 import { topologyNames } from '../check/workloads/topology.ts';
 import { type FaultKind, faultKinds } from '../model/faults/nemesis.ts';
 import { latencyDistributions } from '../model/network/latency.ts';
-import { ClusterFailure } from '../run/harness/cluster.ts';
-import { runHarness } from '../run/harness/harness.ts';
+import { AbortedRun, runHarness } from '../run/harness/harness.ts';
 import type { HarnessOptions } from '../run/harness/harness-options.ts';
 import { maxDrawnNodes } from '../show/runs/traced-cluster.ts';
 import { findProgram, splitCommandLine } from './find-program.ts';
 import { interruptible } from './interruptible.ts';
 import { ensureResultsDirectory } from './results-directory.ts';
 import { runRig } from './rigs.ts';
-import { describeRun, printResult } from './test-summary.ts';
+import { describeRun, printResult, reportAbortedRun } from './test-summary.ts';
 import { parseWorkloadFlags, workloadFlagDefinitions } from './workload-flags.ts';
 
 export const testHelp: string = `Usage: raftwright test --bin FILE [flags] [-- ARGUMENTS OF THE NODE PROGRAM]
@@ -146,8 +145,9 @@ async function runOnce(options: HarnessOptions): Promise<number> {
       printResult(result, options);
       return exitStatus[result.verdict];
     } catch (error) {
-      if (!(error instanceof ClusterFailure)) throw error;
+      if (!(error instanceof AbortedRun)) throw error;
       print(`\nThe run was aborted: ${error.message}`);
+      reportAbortedRun(error.directory);
       return exitStatus.crashed;
     }
   });

@@ -4,6 +4,7 @@ import { existsSync } from 'node:fs';
 import { join, relative } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { print } from '../../cli/print.ts';
+import { messageOf } from '../../common/message-of.ts';
 import { shellQuote } from '../../common/shell-quote.ts';
 import { guideAnchors } from '../../observe/pages/cluster/events.ts';
 import type { AnswersAlone } from '../model/history/availability-bound.ts';
@@ -12,10 +13,16 @@ import {
   type HarnessResult,
   verdictLine,
 } from '../run/harness/harness-options.ts';
+import { RunFiles } from '../run/recorded/files.ts';
+import { readHarnessRun } from '../run/recorded/harness-run.ts';
 import { percent, whyAnsweredAnyway } from '../show/pages/report/formatting.ts';
 import type { InvariantResult } from '../show/runs/traced-cluster.ts';
+import { writeRunPages } from '../show/runs/write-run-pages.ts';
 import { cliCommand, pagePath } from '../teach/course/files.ts';
 import { formatStatistics } from './workload-flags.ts';
+
+/** A valid run that has served a smaller share of the servable requests gets a warning. */
+const minServedShare = 0.5;
 
 export function describeRun(options: HarnessOptions): string {
   const { nodes, concurrency, rate, timeLimitSeconds, faults, latency, messageCostMs, seed } =
@@ -77,7 +84,31 @@ export function printResult(
   } else if (result.verdict === 'valid' && (result.invariants ?? result.unknownFormat) !== null) {
     print(describeGrader(bin, result.invariants?.isCourseFormat === true));
   }
+  if (result.verdict === 'valid') for (const line of describeUnavailability(result)) print(line);
   print(verdictLine(result, 'above'));
+}
+
+/** Writes the report of a run up to its failure, and prints what it shows. */
+export function reportAbortedRun(path: string): void {
+  const directory = relative(process.cwd(), path);
+  try {
+    const run = readHarnessRun(new RunFiles(path));
+    writeRunPages(path, run);
+    for (const line of describeInvariants(run.traced?.invariants ?? null, directory)) print(line);
+    print(`report up to the failure: ${directory}/report.html`);
+  } catch (error) {
+    // The node's failure matters more, so it keeps the exit status.
+    print(`cannot write the report: ${messageOf(error)}`);
+  }
+  print(`the nodes’ stderr: ${directory}/node-logs`);
+}
+
+/** The verdict covers only safety, which a cluster that serves almost nothing satisfies too. */
+export function describeUnavailability({ bound, statistics, elections }: HarnessResult): string[] {
+  if (bound.attainable === 0 || bound.attainedShare >= minServedShare) return [];
+  const gapSeconds = (statistics.longestWithoutOkMs / 1000).toFixed(1);
+  const warning = `WARNING: only ${percent(bound.attainedShare)} of the servable requests were served, and the longest gap was ${gapSeconds} s.`;
+  return [elections === null ? warning : `${warning} ${elections}`];
 }
 
 /** Warns a learner that a valid run proves little. */
@@ -129,10 +160,7 @@ export function describeInvariants(
   directory: string,
 ): string[] {
   if (invariants === null) return [];
-  if (invariants.violations.length === 0)
-    return [
-      `Raft’s invariants: held in all checked messages${invariants.warnings.length > 0 ? '; see the warnings above' : ''}`,
-    ];
+  if (invariants.violations.length === 0) return describeCoverage(invariants);
   const blocks = invariants.violations.flatMap(({ atMs, text, evidence = [], lesson }) => [
     '',
     `${(atMs / 1000).toFixed(2)} s: ${text}`,
@@ -141,4 +169,18 @@ export function describeInvariants(
     `  guide: ${pathToFileURL(join(directory, 'guide.html'))}#${guideAnchors[lesson]}`,
   ]);
   return [...blocks, ''];
+}
+
+/** Names the rules that held, apart from those whose checks had nothing to examine. */
+function describeCoverage({ coverage: { tested, untested }, warnings }: InvariantResult): string[] {
+  const held =
+    tested.length > 0 ? `held in all checked messages: ${tested.join(', ')}` : 'none was tested';
+  const groups = [...new Set(untested.map(({ reason }) => reason))].map((reason) => {
+    const rules = untested.filter((it) => it.reason === reason).map(({ rule }) => rule);
+    return `${rules.join(', ')} (${reason})`;
+  });
+  return [
+    `Raft’s invariants: ${held}${warnings.length > 0 ? '; see the warnings above' : ''}`,
+    ...(groups.length > 0 ? [`not tested by this run: ${groups.join('; ')}`] : []),
+  ];
 }

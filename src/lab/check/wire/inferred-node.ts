@@ -1,4 +1,9 @@
-/** Infers the role, term, log and commit index of one node from the messages that it sends. */
+/**
+ * Infers the role, term, log and commit index of one node from the messages that it sends.
+ *
+ * A program with several threads may print a message long after it has created it. So a message that fits an earlier
+ * state changes nothing, unless it answers a request that arrived after the node had left that state.
+ */
 
 import type { ShownState } from '../../../observe/pages/cluster/history.ts';
 import type { TermRun } from '../../../observe/samples/sample.ts';
@@ -45,6 +50,8 @@ export class InferredNode {
   #committedBy: RecordedMessage | null = null;
   /** The leaders' requests that have arrived and have no response yet. */
   #pending: RecordedMessage[] = [];
+  /** The pending requests whose term the node had already left when they arrived. */
+  readonly #arrivedStale = new WeakSet<RecordedMessage>();
   #lastActiveMs = 0;
   /**
    * Whether the last item of `states` records only an advance of the log or the commit index. If so, the next such
@@ -58,6 +65,7 @@ export class InferredNode {
 
   arrived(recorded: RecordedMessage): void {
     if (!isOfType(recorded, 'AppendEntries') && !isOfType(recorded, 'InstallSnapshot')) return;
+    if (termOf(recorded) < this.#term) this.#arrivedStale.add(recorded);
     if (this.#pending.push(recorded) > maxPendingRequests) this.#pending.shift();
   }
 
@@ -67,14 +75,12 @@ export class InferredNode {
     switch (body.type) {
       case 'PreVote':
       case 'RequestVote':
-        if (body.type === 'PreVote') this.#become('preCandidate', this.#term, null);
-        else this.#become('candidate', term, null);
-        if (!('lastLogIndex' in body)) break;
-        this.#last = { index: Number(body['lastLogIndex']), term: Number(body['lastLogTerm']) };
-        this.restarts.campaigned(this.#last.index);
+        this.#campaigned(recorded);
         break;
       case 'AppendEntries':
       case 'InstallSnapshot':
+        if (body.type === 'AppendEntries') this.#tree.add(requestOf(recorded));
+        if (term < this.#term) break;
         this.#become('leader', term, src);
         this.#lastActiveMs = Math.max(this.#lastActiveMs, recorded.atMs);
         if (body.type === 'AppendEntries') this.#replicated(recorded);
@@ -130,9 +136,22 @@ export class InferredNode {
     if (term > this.#term) this.#become('follower', term, null);
   }
 
+  #campaigned(recorded: RecordedMessage): void {
+    const { body } = recorded.message;
+    const term = termOf(recorded);
+    const isPreVote = body.type === 'PreVote';
+    // A pre-vote may carry the current term or the next, and a node may follow its leader again after it.
+    if (term < this.#term || (!isPreVote && term === this.#term && this.#leader !== null)) return;
+    if (isPreVote) this.#become('preCandidate', this.#term, null);
+    else this.#become('candidate', term, null);
+    if (!('lastLogIndex' in body)) return;
+    const last = { index: Number(body['lastLogIndex']), term: Number(body['lastLogTerm']) };
+    if (!isPreVote || this.#last === null) this.#last = last;
+    this.restarts.campaigned(last.index);
+  }
+
   #replicated(recorded: RecordedMessage): void {
     const request = requestOf(recorded);
-    this.#tree.add(request);
     this.restarts.led(request);
     const end = endOf(request, Number.POSITIVE_INFINITY);
     if (this.#last === null || end.index > this.#last.index) this.#last = end;
@@ -150,6 +169,10 @@ export class InferredNode {
     const request = this.#takeRequest(response);
     const term = termOf(response);
     this.#observeTerm(term);
+    if (request !== null && termOf(request) < this.#term && !this.#arrivedStale.has(request)) {
+      this.#record(response.atMs);
+      return null;
+    }
     const isFromLeader = request !== null && termOf(request) === term;
     if (isFromLeader) this.#become('follower', term, dest);
     // An InstallSnapshot response does not reveal the node's log. Only the next accepted AppendEntries request does.

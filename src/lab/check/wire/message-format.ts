@@ -60,9 +60,10 @@ export class MessageFormat {
     return this.isDialect && this.#dialect.skipped.has(subject);
   }
 
-  /** Whether a check applies. The term check never does in a dialect, whose responses may echo the request's term. */
+  /** Whether a check applies. A dialect's responses may echo the request's term, and its snapshots are not read. */
   allows(check: CheckName): boolean {
-    return !this.isDialect || (check !== 'term' && !this.#dialect.skipped.covers(check));
+    if (!this.isDialect) return true;
+    return check !== 'term' && check !== 'snapshot' && !this.#dialect.skipped.covers(check);
   }
 
   /** Returns a message between two nodes in the course's format, or null if it says nothing about their state. */

@@ -79,6 +79,7 @@ export class SafetyChecker {
   /** All entries seen so far, keyed by index and term. */
   readonly #entries = new Map<string, Entry>();
   readonly #committed = new Map<number, Commitment>();
+  #hasSnapshot = false;
 
   /** @param onViolation is called for the first violation of each check. It may throw to end the run */
   constructor(nodeCount: number, journal: Journal, onViolation: OnViolation) {
@@ -93,6 +94,33 @@ export class SafetyChecker {
       .flat()
       .sort((a, b) => a.term - b.term)
       .map(({ node }) => node);
+  }
+
+  /** Says why a check has had nothing to examine so far. Returns null if it has had something. */
+  whyIdle(check: CheckName): string | null {
+    const terms = [...this.#leaderships.keys()];
+    const firstCommit = this.#committed.values().next().value;
+    switch (check) {
+      case 'term':
+        return this.#acknowledgementsBeforeCrash.size > 0 ? null : 'no restart';
+      case 'vote':
+      case 'quorum of votes':
+        return this.#voters.size > 0 ? null : 'no vote was granted';
+      case 'two leaders':
+        return terms.length > 0 ? null : 'no leader';
+      case 'append only':
+      case 'command':
+        return this.#entries.size > 0 ? null : 'no entry was sent';
+      case 'quorum of copies':
+        return firstCommit ? null : 'no commit was announced';
+      case 'missing entry':
+      case 'other entry':
+      case 'overwrite':
+        if (!firstCommit) return 'no commit was announced';
+        return terms.some((term) => term > firstCommit.by.term) ? null : 'no change of leader';
+      case 'snapshot':
+        return this.#hasSnapshot ? null : 'no snapshot was sent';
+    }
   }
 
   /** The first entry with this command that a leader has sent. */
@@ -202,6 +230,7 @@ export class SafetyChecker {
     const index = Number(recorded.message.body['lastIncludedIndex']);
     const slot = { term: Number(recorded.message.body['lastIncludedTerm']), recorded };
     if (index === 0) return;
+    this.#hasSnapshot = true;
     const known = this.#committed.get(index)?.slot ?? leader.log.get(index) ?? slot;
     const holders = this.#holdersOf(index, slot.term);
     if (known.term !== slot.term || !this.#isMajority(holders.size)) {

@@ -39,6 +39,24 @@ const keepCommitted: Rule = {
   hints: [],
 };
 
+/** The main check of each rule. */
+const checksByRule: { readonly [rule: string]: CheckName } = {
+  'election-safety': 'two leaders',
+  'no-second-vote': 'vote',
+  'log-matching': 'append only',
+  'committed-on-a-majority': 'quorum of copies',
+  'leader-completeness': 'other entry',
+  'state-machine-safety': 'overwrite',
+  'term-never-falls': 'term',
+  'take-snapshot': 'snapshot',
+};
+
+/** Which rules a run has put to the test. Those that its format rules out are in neither list. */
+export interface Coverage {
+  readonly tested: readonly string[];
+  readonly untested: readonly { readonly rule: string; readonly reason: string }[];
+}
+
 export class WireMonitor {
   readonly nodes: ReadonlyMap<string, InferredNode>;
   readonly format: MessageFormat;
@@ -100,6 +118,16 @@ export class WireMonitor {
       ({ atMs, violation }, position) =>
         all[position - 1]?.atMs !== atMs || all[position - 1]?.violation.rule !== violation.rule,
     );
+  }
+
+  get coverage(): Coverage {
+    const all = Object.entries(checksByRule)
+      .filter(([, check]) => this.format.allows(check))
+      .map(([rule, check]) => ({ rule, reason: this.#safetyChecker.whyIdle(check) }));
+    return {
+      tested: all.flatMap(({ rule, reason }) => (reason === null ? rule : [])),
+      untested: all.flatMap(({ rule, reason }) => (reason === null ? [] : { rule, reason })),
+    };
   }
 
   /** The inferred states of each node, without the parts that the messages leave ambiguous. */

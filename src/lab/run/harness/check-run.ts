@@ -146,12 +146,14 @@ function worstOf(verdicts: readonly Verdict[]): Verdict {
 }
 
 /** Requires a success for each operation type, because a system that rejects everything is trivially safe. */
-function checkSuccesses({ byFunction }: Statistics): Finding[] {
+function checkSuccesses({ all, byFunction }: Statistics): Finding[] {
+  // A cas succeeds only if it guesses the value, so in a short run a correct node may have no success.
+  const advice = all.ok > 0 ? '. If there were only a few, raise --rate or --time-limit' : '';
   return Object.entries(byFunction)
     .filter(([, { ok }]) => ok === 0)
     .map(([f]) => ({
       verdict: 'unknown',
-      reason: `no ${f} succeeded, so the history is inconclusive`,
+      reason: `no ${f} succeeded, so the history is inconclusive${advice}`,
     }));
 }
 

@@ -80,6 +80,8 @@ export interface HarnessResult {
   readonly invariants: InvariantResult | null;
   /** A line that lists the nodes' message types, if their format is unknown and they report their state in no other way. */
   readonly unknownFormat: string | null;
+  /** A sentence on the nodes' elections, or null if their messages do not show them. */
+  readonly elections: string | null;
   /** Whether the nodes forward requests with the client as the sender, which bypasses partitions. */
   readonly forwardsAsClient: boolean;
   readonly directory: string;

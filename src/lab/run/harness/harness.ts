@@ -63,10 +63,20 @@ import { setUpNodes } from './set-up.ts';
 /**
  * Runs one test: starts the nodes, applies the workload and faults, and checks the history.
  *
- * @throws ClusterFailure when a node exits unexpectedly or does not answer `init`
+ * @throws AbortedRun when a node exits unexpectedly or does not answer `init`
  */
 export async function runHarness(options: HarnessOptions): Promise<HarnessResult> {
   return await new Harness(options).run();
+}
+
+/** A `ClusterFailure` of a run whose results up to the failure are in `directory`. */
+export class AbortedRun extends ClusterFailure {
+  readonly directory: string;
+
+  constructor(message: string, directory: string) {
+    super(message);
+    this.directory = directory;
+  }
 }
 
 type HarnessLoad = Load<ClientOperation, Completion, Body>;
@@ -167,8 +177,9 @@ class Harness {
       await this.#cluster.start();
       await Promise.race([this.#runLoad(), this.#cluster.failed]);
     } catch (error) {
-      if (error instanceof ClusterFailure) this.#writeResults('crashed', [error.message], null);
-      throw error;
+      if (!(error instanceof ClusterFailure)) throw error;
+      this.#writeResults('crashed', [error.message], null);
+      throw new AbortedRun(error.message, this.#directory.path);
     } finally {
       this.#clock.end();
       await this.#messageCost?.end();
@@ -444,6 +455,7 @@ class Harness {
       failover,
       invariants,
       unknownFormat,
+      elections: traced?.electionsNote ?? null,
       forwardsAsClient: traced?.forwardsAsClient ?? false,
       directory,
     };

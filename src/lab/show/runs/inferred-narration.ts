@@ -7,6 +7,7 @@ import { formatCount } from '../../../observe/pages/format.ts';
 import { describeEvent } from '../../check/wire/event-text.ts';
 import { excerpt } from '../../check/wire/wire-line.ts';
 import type { Violation } from '../../check/wire/wire-monitor.ts';
+import { plural } from '../../model/counts.ts';
 
 export const inferenceNote =
   'Inferred from the nodes’ messages: a change appears when the node next sends one, and a follower is assumed to store and commit what it acknowledges.';
@@ -34,6 +35,14 @@ const lessonsByRule: { readonly [rule: string]: ClusterEvent['lesson'] } = {
 export function describeUnknownFormat(types: readonly string[]): string {
   const seen = types.map((type) => escapeControls(excerpt(type, 40))).join(', ');
   return `Roles, logs and Raft’s invariants are unknown, because the message types (${seen}) match no accepted format: see docs/testing/message-formats.md`;
+}
+
+export function describeElections(states: readonly ShownState[]): string {
+  const countTerms = (...roles: readonly ShownState['role'][]): number =>
+    new Set(states.filter(({ role }) => roles.includes(role)).map(({ term }) => term)).size;
+  const [elections, won] = [countTerms('candidate', 'leader'), countTerms('leader')];
+  if (won === 0) return `No leader was elected, in ${plural(elections, 'election')}.`;
+  return `The nodes held ${plural(elections, 'election')}, of which ${formatCount(won)} had a winner.`;
 }
 
 export function narrateInferredStates(

@@ -9,8 +9,9 @@ import type { ClusterHistory } from '../../../observe/pages/cluster/history.ts';
 import { sampleIntervalMs } from '../../../observe/samples/sample.ts';
 import type { FaultTraceEvent, TraceEvent } from '../../../observe/trace/format.ts';
 import type { RecordedMessage } from '../../check/wire/journal.ts';
-import { WireMonitor } from '../../check/wire/wire-monitor.ts';
+import { type Coverage, WireMonitor } from '../../check/wire/wire-monitor.ts';
 import {
+  describeElections,
   describeUnknownFormat,
   inferenceNote,
   narrateInferredStates,
@@ -29,6 +30,7 @@ export interface InvariantResult {
   readonly violations: readonly ClusterEvent[];
   /** Warnings that checks were skipped or stopped early, or that nodes lost their state in a restart. */
   readonly warnings: readonly string[];
+  readonly coverage: Coverage;
   /** Whether the messages have the course's wire format, so that its grader can test the program. */
   readonly isCourseFormat: boolean;
 }
@@ -129,7 +131,7 @@ export class TracedCluster {
   /** The result of checking Raft's invariants; null if the nodes do not use a known wire format. */
   get invariants(): InvariantResult | null {
     if (!this.hasStates) return null;
-    const { end, format, nodesWithLostState: lost } = this.#monitor;
+    const { end, format, coverage, nodesWithLostState: lost } = this.#monitor;
     const warnings = [...format.skippedChecks];
     if (lost.length > 0) {
       warnings.push(
@@ -141,7 +143,17 @@ export class TracedCluster {
         `Raft’s invariants were not checked after ${(end.atMs / 1000).toFixed(2)} s, because ${end.reason}.`,
       );
     }
-    return { violations: this.#violations(), warnings, isCourseFormat: !format.isDialect };
+    return {
+      violations: this.#violations(),
+      warnings,
+      coverage,
+      isCourseFormat: !format.isDialect,
+    };
+  }
+
+  /** Sums up the elections in one sentence. Null if the nodes do not use a known wire format. */
+  get electionsNote(): string | null {
+    return this.hasStates ? describeElections([...this.#monitor.states.values()].flat()) : null;
   }
 
   #violations(): ClusterEvent[] {

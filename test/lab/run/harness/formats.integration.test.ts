@@ -10,7 +10,10 @@ const flags = '--node-count 3 --time-limit 2 --rate 50'.split(' ');
 
 test('a Raft in the tutorial’s format is drawn and checked, and a valid run points to the grader', async () => {
   const ended = await runHarnessUntil(nodeProgram('translated-raft'), flags);
-  assert.match(ended.stdout, /^Raft’s invariants: held in all checked messages$/m);
+  assert.match(
+    ended.stdout,
+    /^Raft’s invariants: held in all checked messages: election-safety, /m,
+  );
   assert.match(ended.stdout, /^A valid run proves little.* grader .*course\/README\.md\nVALID/m);
   assert.match(readFileSync(join(resultsOf(ended), 'report.html'), 'utf8'), /"role":"leader"/);
 });

@@ -179,6 +179,8 @@ test('a node that exits aborts the run, and its last output is shown', async () 
   assert.equal(ended.status, 255, ended.stdout);
   assert.match(ended.stdout, /node n1 exited unexpectedly: exit status 3/);
   assert.match(ended.stdout, /about to divide by zero/);
+  const report = /^report up to the failure: (.*)$/m.exec(ended.stdout)?.[1] ?? '';
+  assert.match(readFileSync(report, 'utf8'), /node n1 exited unexpectedly/);
 });
 
 test('a node that rejects init aborts the run', async () => {

@@ -42,6 +42,16 @@ function finalStates({ latestStates }: VirtualRun): unknown[] {
   });
 }
 
+/** The rules that are checked in every format. */
+const sharedRules = [
+  'election-safety',
+  'no-second-vote',
+  'log-matching',
+  'committed-on-a-majority',
+  'leader-completeness',
+  'state-machine-safety',
+];
+
 const inCourseFormat = runFailover();
 
 for (const [name, dialect] of Object.entries(clearDialects)) {
@@ -50,7 +60,10 @@ for (const [name, dialect] of Object.entries(clearDialects)) {
     assert.deepEqual(finalStates(run), finalStates(await inCourseFormat));
     assert.match(texts(run.traced.history.story), /uncommitted entries of n\d were replaced/);
     const expected = { violations: [], warnings: [], isCourseFormat: false };
-    assert.deepEqual(run.traced.invariants, expected);
+    assert.deepEqual(run.traced.invariants, {
+      ...expected,
+      coverage: { tested: sharedRules, untested: [] },
+    });
   });
 }
 

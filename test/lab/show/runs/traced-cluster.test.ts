@@ -51,7 +51,8 @@ test('terms and logs inferred from messages match the persisted ones through fai
     texts(run.traced.history.story),
     new RegExp(`uncommitted entries of ${deposed} were replaced`),
   );
-  assert.deepEqual(run.traced.invariants, { violations: [], warnings: [], isCourseFormat: true });
+  const { coverage: _, ...invariants } = run.traced.invariants ?? {};
+  assert.deepEqual(invariants, { violations: [], warnings: [], isCourseFormat: true });
 });
 
 test('the role and log of a restarted node are unknown until it sends a message', async () => {
@@ -187,3 +188,30 @@ for (const [position, [name, replacements]] of correctDesigns.entries()) {
     },
   );
 }
+
+test('a rule counts as tested only once the messages could have violated it', async () => {
+  const run = new VirtualRun(shortRaft(), 1);
+  const reasons = () => run.traced.invariants?.coverage.untested.map(({ reason }) => reason);
+  await run.advance(1500);
+  assert.deepEqual(reasons(), [
+    'no change of leader',
+    'no change of leader',
+    'no restart',
+    'no snapshot was sent',
+  ]);
+  run.kill(nodes[run.latestStates.findIndex((state) => state?.role === 'follower')] ?? '');
+  run.minority = nodes.filter((_, position) => run.latestStates[position]?.role === 'leader');
+  await run.advance(2000);
+  assert.deepEqual(reasons(), ['no snapshot was sent']);
+  assert.match(String(run.traced.electionsNote), /held \d+ elections, of which 2 had a winner/);
+});
+
+test('a run without a leader tests no rule on logs, and says that no election had a winner', () => {
+  const traced = new TracedCluster(nodes);
+  for (const term of [1, 2]) {
+    const body = { type: 'RequestVote', term, candidateId: 'n1', lastLogIndex: 0, lastLogTerm: 0 };
+    deliver(traced, 'n1', 'n2', body);
+  }
+  assert.deepEqual(traced.invariants?.coverage.tested, []);
+  assert.equal(traced.electionsNote, 'No leader was elected, in 2 elections.');
+});

@@ -50,6 +50,9 @@ export class VirtualRun {
   readonly disks: Map<string, object> = new Map();
   /** The nodes on one side of the partition. */
   minority: readonly string[] = [];
+  /** Each message between nodes is printed up to this long after the node has created it, as by a thread of its own. */
+  maxOutputDelayMs = 0;
+  #unprinted: { dueMs: number; message: Message }[] = [];
   readonly #program: Program;
   readonly #dialect: Dialect;
   readonly #random: Random;
@@ -70,6 +73,7 @@ export class VirtualRun {
     for (const node of nodes) if (!this.#running.has(node)) await this.#start(node);
     for (const endMs = this.#nowMs + ms; this.#nowMs < endMs; ) {
       this.#nowMs += tickMs;
+      this.#printDue();
       await this.#deliverDue();
       for (const [dest, { startedMs }] of this.#running) {
         await this.#deliver({
@@ -112,6 +116,7 @@ export class VirtualRun {
 
   kill(node: string): void {
     this.#running.delete(node);
+    this.#unprinted = this.#unprinted.filter(({ message }) => message.src !== node);
     this.#trace({ kind: 'fault', fault: 'kill', phase: 'begin', nodes: [node], text: node });
   }
 
@@ -145,8 +150,22 @@ export class VirtualRun {
       const { src, dest, body } = message;
       if (dest === 'disk')
         this.disks.set(src, Object.assign({}, this.disks.get(src), body['state']));
-      else this.#send(message);
+      else this.#print(message);
     }
+  }
+
+  /** Delays one message in four. More would keep the nodes from electing a leader. */
+  #print(message: Message): void {
+    if (this.maxOutputDelayMs === 0 || nextInteger(this.#random, 0, 4) > 0)
+      return this.#send(message);
+    const dueMs = this.#nowMs + nextInteger(this.#random, 0, this.maxOutputDelayMs);
+    this.#unprinted.push({ dueMs, message });
+  }
+
+  #printDue(): void {
+    const due = this.#unprinted.filter(({ dueMs }) => dueMs <= this.#nowMs);
+    this.#unprinted = this.#unprinted.filter(({ dueMs }) => dueMs > this.#nowMs);
+    for (const { message } of due) this.#send(message);
   }
 
   /** Sends a message with a random delay, so that messages can be reordered. */

@@ -8,7 +8,7 @@ export const theatreStyle = `
   --term-5: #9dcb5e; --term-6: #f0906a; --term-7: #ad97f5; --shade: rgb(0 0 0 / .35); } }
 html { overscroll-behavior-x: none; }
 body { max-width: 1500px; margin: 0 auto; padding: .9rem 1.2rem 4.4rem; height: 100vh;
-  min-height: 640px; display: flex; flex-direction: column; }
+  min-height: 560px; display: flex; flex-direction: column; }
 .top { display: flex; flex-wrap: wrap; align-items: baseline; gap: .2rem 1rem; margin-bottom: .7rem; }
 .top h1 { margin: 0; letter-spacing: -.01em; } .top p { margin: 0; flex: 1; min-width: 14rem; }
 .buttons, .tools, .choice { display: flex; flex-wrap: wrap; gap: .4rem; align-items: center; }
@@ -23,8 +23,7 @@ main { display: grid; grid-template-columns: minmax(0, 1fr) 25rem; gap: 1.1rem; 
 .side { min-width: 0; display: flex; flex-direction: column; flex: 1 1 12rem; min-height: 10rem; }
 #card h2 { margin: 0 0 .4rem; font-size: 1.3rem; line-height: 1.3; } #card h2.sentence { font-size: 1.05rem; } #card h3 { margin: .8rem 0 .2rem; font-size: .95rem; }
 #card p { margin: .35rem 0; } #card .kicker { color: var(--soft); font-size: .8rem; margin: 0; }
-/* Keeps the navigation buttons visible while the card scrolls. */
-.ending .buttons { position: sticky; bottom: -.9rem; background: var(--panel); padding: .4rem 0 .9rem; margin-bottom: -.9rem; }
+.ending .buttons { margin-top: .5rem; }
 .story p { font-size: 1.03rem; } .upcoming { margin-top: .7rem; overflow-wrap: anywhere; }
 .upcoming .big { display: block; margin-bottom: .7rem; }
 .findings { list-style: none; margin: .5rem 0 0; padding: 0; font-size: .9rem; }
@@ -196,6 +195,15 @@ dialog input[type="search"] { width: 100%; }
   font-size: .9rem; padding: .25em .6em; }
 .rows { display: grid; gap: .5rem; margin: .8rem 0; }
 .rows label { display: flex; justify-content: space-between; max-width: 24rem; }
+/* In a low window, the logs go beside the picture, so that each node's row is visible. */
+@media (min-width: 961px) and (max-height: 860px) {
+  .play { display: grid; grid-template: minmax(0, 1fr) auto / minmax(0, 1fr) fit-content(50%); }
+  .logs { grid-area: 1 / 2; max-height: none; min-width: 19rem; } .tools { grid-area: 2 / 1 / auto / span 2; }
+  .log-table { width: auto; }
+  .log-row { grid-template-columns: 6.6rem repeat(var(--columns), minmax(1.55rem, 2.85rem)); gap: 0 2px; }
+  .key ul { grid-template-columns: none; }
+  #card { max-height: 78%; } .side { min-height: 6rem; flex-basis: 6rem; }
+}
 @media (max-width: 960px) {
   body { padding: .6rem .8rem 5.4rem; height: auto; display: block; }
   main { display: flex; flex-direction: column; gap: .7rem; } .play, .words { display: contents; }

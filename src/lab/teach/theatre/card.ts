@@ -2,12 +2,13 @@
 
 import type { Guide, ScenarioInfo } from './catalog.ts';
 import { button, type Child, html, replace } from './dom.ts';
+import { describeExpectation } from './expectation-text.ts';
 import { explainCommand } from './labels.ts';
 import type { Session } from './session.ts';
-import { epilogueOf } from './steps.ts';
+import { epilogueOf, type PlayStep } from './steps.ts';
 
 export interface CardActions {
-  next(): void;
+  begin(): void;
   /** Opens a guided scenario. */
   open(path: string): void;
   /** Returns to the scenario after the reader has deviated from it. */
@@ -60,19 +61,18 @@ function kickerOf({ cursor, steps }: Session, { scenario, hasDeviated }: CardSta
   return topic === null ? step : `${topic} · ${step}`;
 }
 
-/** Returns the narration for the current step: the most recent comment in the script, or else default instructions. */
+/** Returns the narration for the current step: its comment in the script, or else its commands or default instructions. */
 function currentNarration(
   session: Session,
   { scenario, hasDeviated }: CardState,
 ): readonly string[] {
-  const { steps, cursor, lines } = session;
+  const { step, lines } = session;
   if (session.isAtEnd && !hasDeviated) {
     const epilogue = epilogueOf(lines);
     if (epilogue.length > 0) return epilogue;
   }
-  const narratedStep = steps.slice(0, cursor).findLast(({ narration }) => narration.length > 0);
-  if (narratedStep !== undefined) return narratedStep.narration;
-  if (scenario !== null) return [];
+  if (step?.narration.length) return step.narration;
+  if (scenario !== null) return [`This step: ${commandsOf(session, step).join(' · ')}`];
   return [
     'Let time pass until a node starts an election, deliver messages one by one or all at once, ' +
       'and choose a node to crash it or to send it a request.',
@@ -86,7 +86,7 @@ function findings({ lines, frame }: Session): Child {
     const isShownAsViolation = frame.violation !== null && lines[at]?.step?.words[0] === 'broken';
     if (expectationResults.length === 0 || isShownAsViolation) return [];
     const wrong = expectationResults.filter(({ expected, actual }) => expected !== actual);
-    const text = (lines[at]?.text ?? '').replace(/^expect /, '');
+    const text = describeExpectation((lines[at]?.text ?? '').replace(/^expect /, ''));
     const mismatches = wrong.map(({ subject, actual }) => `; but ${subject}: ${actual}`).join('');
     return [html('li', { class: wrong.length === 0 ? 'met' : 'not-met' }, `${text}${mismatches}`)];
   });
@@ -109,18 +109,22 @@ function errorOf({ failure }: Session): Child {
   return html('p', { class: 'problem', role: 'alert' }, `${where}${failure.reason}`);
 }
 
+function commandsOf({ lines }: Session, step: PlayStep | null): string[] {
+  return (step?.lines ?? []).flatMap((at) => {
+    const line = lines[at];
+    return line?.step && line.step.command !== 'expect' ? [line.text] : [];
+  });
+}
+
 function renderNextStep(session: Session, actions: CardActions): Child {
   const step = session.steps[session.cursor];
   if (step === undefined) return null;
-  const commands = step.lines.flatMap((at) => {
-    const line = session.lines[at];
-    return line?.step && line.step.command !== 'expect' ? [line.text] : [];
-  });
+  const commands = commandsOf(session, step);
   const isFirst = session.cursor <= 1;
   return html(
     'div',
     { class: 'upcoming' },
-    isFirst ? button('Begin ▶', actions.next, { class: 'first big', 'data-key': 'begin' }) : null,
+    isFirst ? button('Begin ▶', actions.begin, { class: 'first big', 'data-key': 'begin' }) : null,
     html('span', { class: 'soft' }, 'Next: '),
     html(
       'code',
@@ -135,6 +139,17 @@ function renderSummary({ scenario, nextGuide }: CardState, actions: CardActions)
   return html(
     'div',
     { class: 'ending' },
+    html(
+      'div',
+      { class: 'buttons' },
+      nextGuide === null
+        ? null
+        : button(`Next: ${nextGuide.title} ▶`, () => actions.open(nextGuide.path), {
+            class: 'first',
+            'data-key': 'following',
+          }),
+      button('All scenarios', actions.choose, { 'data-key': 'choose' }),
+    ),
     html('h3', {}, 'Summary'),
     scenario.title === scenario.rule ? null : html('p', {}, scenario.rule),
     html(
@@ -152,17 +167,6 @@ function renderSummary({ scenario, nextGuide }: CardState, actions: CardActions)
         at > 0 ? ', ' : '',
         html('a', { href: `../../../${file}`, title: file }, name),
       ]),
-    ),
-    html(
-      'div',
-      { class: 'buttons' },
-      nextGuide === null
-        ? null
-        : button(`Next: ${nextGuide.title} ▶`, () => actions.open(nextGuide.path), {
-            class: 'first',
-            'data-key': 'following',
-          }),
-      button('All scenarios', actions.choose, { 'data-key': 'choose' }),
     ),
   );
 }

@@ -2,7 +2,7 @@
  * A theatre session consists of a scenario script and the number of steps played so far. All other state is derived
  * from these two, because the Raft core is deterministic.
  *
- * A step is a command together with the comments above it and the expectations below it. The state after each step is
+ * steps.ts divides the script into steps. The state after each step is
  * cached, so that stepping back is fast. If the user acts after stepping back, the session discards the rest of the
  * script and replays the earlier steps from the start.
  */
@@ -161,7 +161,9 @@ export class Session {
     const cursor = this.#cursor;
     this.#failure = null;
     this.#truncateAtCursor();
-    this.#lines = [...this.#lines, ...texts.map((text, at) => this.#lineOf(text, at))];
+    // An empty line keeps the commands out of a narrated step.
+    const added = this.step?.narration.length ? ['', ...texts] : texts;
+    this.#lines = [...this.#lines, ...added.map((text, at) => this.#lineOf(text, at))];
     this.#steps = stepsOf(this.#lines);
     const failure = this.#playAdded();
     if (failure === null) return;

@@ -1,10 +1,10 @@
 /**
  * Divides a script into steps. Each click on "Next" plays one step and shows its narration.
  *
- * A step is a command with the comments above it. The commands that create a cluster are one
- * step, together with an election directly after them. Commands that are `quiet` or only show
- * something (`expect`, `logs`, ...) belong to the previous step. A command with a comment above
- * it always begins a new step.
+ * A step is a comment with the commands directly below it, so that its narration describes one picture. Without a
+ * comment, each command is a step, with two exceptions. The commands that create a cluster are one step, together with
+ * an election directly after them. And commands that are `quiet` or only show something (`expect`, `logs`, ...) belong
+ * to the previous step.
  */
 
 import type { ScriptLine } from '../../simulate/scenario/script.ts';
@@ -44,8 +44,10 @@ export function stepsOf(lines: readonly ScriptLine[]): readonly PlayStep[] {
     const narration = narrationOf(comments);
     const isSetUp = isSettingUp && command !== 'cluster' && setupCommands.includes(command);
     const isAside = isQuiet || inspectionCommands.includes(command);
-    const joinsPreviousStep = narration.length === 0 && (isSetUp || isAside);
     const last = steps.at(-1);
+    // The first comment introduces the whole script.
+    const isNarrated = comments.length === 0 && steps.length > 1 && last?.narration.length !== 0;
+    const joinsPreviousStep = narration.length === 0 && (isSetUp || isAside || isNarrated);
     if (joinsPreviousStep && last !== undefined) last.lines.push(at);
     else steps.push({ narration, lines: [at] });
     isSettingUp = setupCommands.includes(command) || (isSettingUp && isAside);

@@ -83,8 +83,6 @@ export class Theatre implements ControlsContext, ClickContext {
       return;
     }
     this.#begin(new Session(scenario.text), scenario, step ?? 1);
-    const isFirst = path === guides[0]?.path && step === null;
-    this.#setFragment(isFirst ? null : { kind: 'scenario', path, step });
   }
 
   /** Loads a script and plays it up to `step`, or to the end if `step` is null. Returns an error message, or null. */
@@ -180,17 +178,8 @@ export class Theatre implements ControlsContext, ClickContext {
   }
 
   showScript(): void {
-    const { cursor, text } = this.#session;
-    const isUnmodified = this.#scenario !== null && this.#deviatedAt === null;
-    const target: FragmentTarget = isUnmodified
-      ? { kind: 'scenario', path: this.#scenario?.path ?? '', step: cursor }
-      : { kind: 'script', text, step: cursor };
-    const link = `${location.href.replace(/#.*$/, '')}${formatFragment(target)}`;
-    showScript(this.#dialog, text, link, (script) => {
-      const fault = this.openScript(script, null);
-      this.#setFragment({ kind: 'script', text: script, step: null });
-      return fault;
-    });
+    const link = `${location.href.replace(/#.*$/, '')}${formatFragment(this.#target)}`;
+    showScript(this.#dialog, this.#session.text, link, (script) => this.openScript(script, null));
   }
 
   showSplit(): void {
@@ -198,14 +187,22 @@ export class Theatre implements ControlsContext, ClickContext {
   }
 
   showNewCluster(): void {
-    showNewCluster(this.#dialog, (line) => {
-      this.openScript(line, null);
-      this.#setFragment({ kind: 'script', text: line, step: null });
-    });
+    showNewCluster(this.#dialog, (line) => this.openScript(line, null));
   }
 
-  #setFragment(target: FragmentTarget | null): void {
-    const fragment = target === null ? '' : formatFragment(target);
+  /** What a link needs in order to show the current step. */
+  get #target(): FragmentTarget {
+    const { cursor: step, text } = this.#session;
+    const path = this.#deviatedAt === null ? this.#scenario?.path : undefined;
+    return path === undefined ? { kind: 'script', text, step } : { kind: 'scenario', path, step };
+  }
+
+  /** Keeps the current step in the URL, so that a reload returns to it. */
+  #updateFragment(): void {
+    const target = this.#target;
+    const isStart =
+      target.kind === 'scenario' && target.path === guides[0]?.path && target.step === 1;
+    const fragment = isStart ? '' : formatFragment(target);
     const base = location.href.replace(/#.*$/, '');
     if (location.href === base + fragment) return;
     try {
@@ -304,13 +301,18 @@ export class Theatre implements ControlsContext, ClickContext {
       nextGuide: this.#scenario === null ? null : this.#catalog.next(this.#scenario.path),
     };
     renderCard(element('#card'), this.#session, state, {
-      next: () => this.next(),
+      begin: () => {
+        // The button is about to disappear, so let the keyboard go on with "Next".
+        element('#do-next').focus();
+        this.next();
+      },
       open: (path) => this.open(path),
       goBack: () => this.goBack(),
       choose: () => this.choose(),
     });
     renderScript(element('#script'), this.#session, (step) => this.moveTo(step));
     this.#renderControls();
+    this.#updateFragment();
   }
 
   #renderControls(): void {

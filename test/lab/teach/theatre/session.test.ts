@@ -5,6 +5,7 @@ import { test } from 'node:test';
 import { playScenario } from '../../../../src/lab/simulate/scenario/run.ts';
 import { parseScript } from '../../../../src/lab/simulate/scenario/script.ts';
 import { cutLinks, messageCommand } from '../../../../src/lab/teach/theatre/commands.ts';
+import { describeExpectation } from '../../../../src/lab/teach/theatre/expectation-text.ts';
 import { messageAnimationsOf } from '../../../../src/lab/teach/theatre/message-animations.ts';
 import { Session } from '../../../../src/lab/teach/theatre/session.ts';
 import { epilogueOf, stepsOf } from '../../../../src/lab/teach/theatre/steps.ts';
@@ -91,11 +92,11 @@ test('an invalid action reports an error and leaves the theatre session unchange
 });
 
 test('a theatre session plays a script up to its first error, and reports the line', () => {
-  const session = new Session('cluster n1 n2\n\n# Now:\ntick\ndeliver nonsense\ntick\n');
+  const session = new Session('cluster n1 n2\n\n# Now:\ntick\n\ndeliver nonsense\ntick\n');
   session.moveTo(Number.POSITIVE_INFINITY);
   assert.equal(session.cursor, 2);
   const { line, text, reason } = session.failure ?? {};
-  assert.deepEqual([line, text], [5, 'deliver nonsense']);
+  assert.deepEqual([line, text], [6, 'deliver nonsense']);
   assert.match(reason ?? '', /unknown message kind "nonsense"/);
   session.moveTo(1);
   assert.equal(session.failure, null);
@@ -191,8 +192,7 @@ test('in a theatre script, a comment starts a new step, but inspection, quiet an
   const steps = stepsOf(lines).map(({ narration, lines: at }) => [narration.join('|'), at.length]);
   assert.deepEqual(steps, [
     ['A story of two lines.|And another.', 4],
-    ['Time passes.', 2],
-    ['', 1],
+    ['Time passes.', 3],
     ['Look.', 1],
   ]);
   assert.deepEqual(epilogueOf(lines), ['The end.']);
@@ -242,4 +242,26 @@ test('the theatre animates responses after their requests, and ticks in order', 
   );
   session.act('run 2');
   assert.ok(messageAnimationsOf(session.frame).some(({ fate }) => fate === 'lost'));
+});
+
+test('a comment and the commands directly below it are one step, and a user’s action is the next', () => {
+  const session = playToEnd('cluster n1 n2 n3\n\n# n1 is back.\ncrash n1\nrestart n1\n');
+  assert.deepEqual([session.cursor, session.step?.narration], [2, ['n1 is back.']]);
+  assert.match(roles(session), /^n1 follower/);
+  session.act('crash n2');
+  assert.deepEqual([session.cursor, session.step?.narration], [3, []]);
+  assert.match(roles(session), /n2 down/);
+});
+
+test('each step of a guided scenario has its own caption, and its expectations are put into words', () => {
+  assert.equal(
+    describeExpectation('n2 n5 log 1 3'),
+    'n2, n5: the log has entries of the terms 1 3',
+  );
+  assert.equal(describeExpectation('disk n1 vote n2'), 'n1 on disk: voted for n2');
+  for (const { path, lines } of readScenarios().filter((it) => it.path.startsWith('guided/'))) {
+    const expected = lines.flatMap(({ text }) => /^expect (?!broken)(.*)/.exec(text)?.[1] ?? []);
+    for (const { narration } of stepsOf(lines)) assert.notDeepEqual(narration, [], path);
+    for (const text of expected) assert.notEqual(describeExpectation(text), text, path);
+  }
 });

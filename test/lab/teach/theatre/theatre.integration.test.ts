@@ -314,7 +314,7 @@ test('a touch drag in the theatre cuts links only while the Cut tool is selected
 );
 
 test('selecting a log entry by mouse or keyboard explains why it is uncommitted', { skip }, () =>
-  visit('scenario=guided/figure-8-d.txt&step=10', async (page) => {
+  visit('scenario=guided/figure-8-d.txt&step=9', async (page) => {
     const entry = '[data-log="n1"] [data-index="2"]';
     const isFocused = `document.activeElement === document.querySelector('${entry}')`;
     const pressed = async (): Promise<void> => {
@@ -438,4 +438,24 @@ deepTest('theatre scenarios fit a phone screen without clipping', { skip }, () =
     },
     { viewport: phone },
   ),
+);
+
+test(
+  'on a small laptop, all logs are visible, Enter goes on after Begin, and the URL keeps the step',
+  { skip },
+  () =>
+    visit(
+      'scenario=guided/figure-8-d.txt',
+      async (page) => {
+        await page.evaluate(`document.querySelector('[data-key=begin]').focus()`);
+        await press(page, 'Enter');
+        await press(page, 'Enter');
+        await page.until(`location.hash.endsWith('step=3')`);
+        const entry = `document.querySelector('[data-key="entry n5 2"]')`;
+        await page.until(`${entry} !== null`);
+        const isVisible = `(({ x, bottom }) => ${entry}.contains(document.elementFromPoint(x + 9, bottom - 3)))`;
+        assert.ok(await page.evaluate(`${isVisible}(${entry}.getBoundingClientRect())`));
+      },
+      { viewport: { ...desktop, width: 1366, height: 650 } },
+    ),
 );

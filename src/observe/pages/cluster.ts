@@ -11,6 +11,8 @@ const style = `${timelineStyle}${momentStyle}
 body { max-width: 1180px; margin-top: 1rem; } h1 { overflow-wrap: anywhere; }
 #silence { border-left: 4px solid var(--down); background: var(--panel); border-radius: .3rem;
   padding: .6rem .9rem; margin: .8rem 0; }
+header { display: flex; flex-wrap: wrap; align-items: baseline; justify-content: space-between; gap: 0 1rem; }
+#rate { font-size: 1.15rem; font-variant-numeric: tabular-nums; }
 #live { min-width: 8rem; }
 #time { position: relative; } #time .legend { margin: .15rem 0 .3rem; }
 #time h2 { font-size: 1rem; margin: 1rem 0 0; }
@@ -20,7 +22,7 @@ footer { margin: 2rem 0 1rem; font-size: .85rem; color: var(--soft); }
 
 const body = `
 <nav class="pages" id="nodes" aria-label="Pages"></nav>
-<h1>raftwright</h1>
+<header><h1>raftwright</h1><span id="rate" title="Replies of all nodes, averaged over three seconds"></span></header>
 <p id="silence" role="status">Waiting for the first response.</p>
 <main hidden>
 ${momentSection('<button type="button" id="live">Hold</button>')}

@@ -23,12 +23,13 @@ export function harnessSettings(options: ReportedOptions): (readonly [string, st
   const { faults: kinds, nemesisIntervalSeconds, timeLimitSeconds } = options;
   const faults = `${kinds.join(', ')}; each kind every ${nemesisIntervalSeconds} s on average`;
   const first = options.isolateLeader === true ? 'leader isolation, then ' : '';
+  const changes = options.play === true ? ' at the start; the timeline shows any changes' : '';
   return [
     ['node program', [bin, ...args].join(' ')],
     ['nodes', nodes.join(' ')],
     ['clients', String(concurrency)],
     ['rate', `${rate} operations per second, for ${timeLimitSeconds} s`],
-    ['latency between servers', `${latency.meanMs} ms, ${latency.distribution}`],
+    ['latency between servers', `${latency.meanMs} ms, ${latency.distribution}${changes}`],
     ['faults', options.play === true ? 'manual' : first + (kinds.length > 0 ? faults : 'none')],
     ['seed', String(seed)],
   ];

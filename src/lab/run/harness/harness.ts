@@ -156,15 +156,21 @@ class Harness {
   }
 
   async run(): Promise<HarnessResult> {
+    const reportUrl = pathToFileURL(this.#directory.file('report.html')).href;
     try {
       const result = await this.#runAndCheck();
-      const report = pathToFileURL(this.#directory.file('report.html'));
-      await this.#play?.close(
-        `The run has ended. ${verdictLine(result, 'the report')}\nReport: ${report}`,
-      );
+      await this.#play?.close({
+        verdict: result.verdict,
+        text: verdictLine(result, 'the report'),
+        reportUrl,
+      });
       return result;
     } catch (error) {
-      await this.#play?.close(`The run was aborted: ${messageOf(error)}`);
+      await this.#play?.close({
+        verdict: 'unknown',
+        text: `The run was aborted: ${messageOf(error)}`,
+        reportUrl: error instanceof AbortedRun ? reportUrl : null,
+      });
       throw error;
     }
   }

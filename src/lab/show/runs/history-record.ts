@@ -31,7 +31,12 @@ export function recordOfHistory({ minDurationMs, ...run }: HistoryRun): RunRecor
   const summary = summarizer.finish(durationMs);
   // If a run was aborted before its history was written, the faults come from the trace.
   const hasFaults = events.some(({ process }) => process === 'nemesis');
-  const faults = hasFaults ? faultsIn(events, durationMs) : summary.faults;
+  const faults = [
+    ...(hasFaults
+      ? faultsIn(events, durationMs)
+      : summary.faults.filter(({ kind }) => kind !== 'latency')),
+    ...(traced?.latencyPeriods(durationMs) ?? []),
+  ].sort((a, b) => a.fromMs - b.fromMs);
   const conditions = hasFaults ? conditionsIn(events, nodes, durationMs) : summary.conditions;
   const roles = traced?.hasStates
     ? new Map(

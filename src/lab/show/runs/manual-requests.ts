@@ -8,9 +8,9 @@ import type { TraceEvent } from '../../../observe/trace/format.ts';
 import { tryParse } from '../../check/wire/wire-line.ts';
 import { isManualClient } from '../../model/workload/load.ts';
 import { isNegativeReply } from '../../model/workload/observation.ts';
-import type { RequestRow } from '../pages/play/protocol.ts';
+import { defaultKey, type RequestRow } from '../pages/play/protocol.ts';
 
-type Invocation = Extract<TraceEvent, { kind: 'invoke' }>;
+export type Invocation = Extract<TraceEvent, { kind: 'invoke' }>;
 type Completion = Extract<TraceEvent, { kind: 'complete' }>;
 
 interface Request {
@@ -58,11 +58,13 @@ export class ManualRequests {
    * The latest requests, newest first.
    *
    * @param violations the replies that are not linearizable. Each manual request has a client of its own.
+   * @param explainFailure says why a request could not be served, or returns null
    */
   rows(
     count: number,
     states: ClusterHistory['states'],
     violations: readonly { readonly client: string; readonly reason: string }[],
+    explainFailure: (request: Invocation) => string | null = () => null,
   ): RequestRow[] {
     return [...this.#requests.values()]
       .slice(-count)
@@ -73,8 +75,11 @@ export class ManualRequests {
         isComplete: completion !== null,
         violation: violations.find(({ client }) => client === invocation.client)?.reason ?? null,
         entry,
-        entryStatus:
-          entry === null ? 'no log entry seen' : `${entryText(entry)}: ${statusOf(entry, states)}`,
+        entryStatus: describeEntry(invocation, entry, states),
+        notes: [
+          isFailure(completion) ? explainFailure(invocation) : null,
+          isSharedKey(invocation.key) ? 'The background clients may also write to this key.' : null,
+        ].filter((note) => note !== null),
       }));
   }
 
@@ -93,6 +98,21 @@ export class ManualRequests {
       );
     if (request !== undefined) request.entry = entry;
   }
+}
+
+const isFailure = (completion: Completion | null): boolean =>
+  completion !== null && completion.type !== 'ok' && !isNegativeReply(completion.error);
+
+const isSharedKey = (key: unknown): boolean =>
+  typeof key === 'number' && key >= 0 && key < defaultKey;
+
+function describeEntry(
+  { f }: Invocation,
+  entry: EntryId | null,
+  states: ClusterHistory['states'],
+): string | null {
+  if (entry !== null) return `${entryText(entry)}: ${statusOf(entry, states)}`;
+  return f === 'read' ? null : 'no log entry seen';
 }
 
 interface Fields {

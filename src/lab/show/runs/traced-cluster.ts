@@ -6,6 +6,7 @@
 import type { ClusterEvent } from '../../../observe/pages/cluster/events.ts';
 import { noGraphs } from '../../../observe/pages/cluster/graphs.ts';
 import type { ClusterHistory } from '../../../observe/pages/cluster/history.ts';
+import type { Fault } from '../../../observe/pages/timeline.ts';
 import { sampleIntervalMs } from '../../../observe/samples/sample.ts';
 import type { FaultTraceEvent, TraceEvent } from '../../../observe/trace/format.ts';
 import type { RecordedMessage } from '../../check/wire/journal.ts';
@@ -48,7 +49,7 @@ export class TracedCluster {
     number,
     { from: string; to: string; line: RecordedMessage | null }
   >();
-  readonly #latencyChanges: ClusterEvent[] = [];
+  readonly #latencyChanges: { readonly atMs: number; readonly text: string }[] = [];
   readonly #killed = new Set<string>();
   readonly #restarts: ClusterEvent[] = [];
 
@@ -101,7 +102,22 @@ export class TracedCluster {
 
   /** Entries for the page's event list that describe the user's requests and latency changes. */
   get userNarration(): ClusterEvent[] {
-    return [...this.requests.narration, ...this.#latencyChanges];
+    const changes = this.#latencyChanges.map(
+      ({ atMs, text }): ClusterEvent => ({
+        atMs,
+        text: `You set the latency to ${text}.`,
+        lesson: 'timeouts',
+      }),
+    );
+    return [...this.requests.narration, ...changes];
+  }
+
+  /** The periods with a latency that the user has set. */
+  latencyPeriods(durationMs: number): Fault[] {
+    return this.#latencyChanges.flatMap(({ atMs: fromMs, text }, at, all) => {
+      const toMs = all[at + 1]?.atMs ?? durationMs;
+      return Number.parseFloat(text) > 0 ? { kind: 'latency', fromMs, toMs, text } : [];
+    });
   }
 
   /**
@@ -186,13 +202,7 @@ export class TracedCluster {
   }
 
   #recordFault(atMs: number, { fault, phase, nodes, text }: FaultTraceEvent): void {
-    if (fault === 'latency') {
-      this.#latencyChanges.push({
-        atMs,
-        text: `You set the latency to ${text}.`,
-        lesson: 'timeouts',
-      });
-    }
+    if (fault === 'latency') this.#latencyChanges.push({ atMs, text });
     for (const node of nodes) {
       if (fault === 'pause')
         this.#monitor.nodes.get(node)?.paused(phase === 'begin' ? Infinity : atMs);

@@ -2,7 +2,7 @@
 
 import { sampleIntervalMs } from '../../samples/sample.ts';
 import { withFaults } from '../cluster/events.ts';
-import { countReplies } from '../cluster/graphs.ts';
+import { countReplies, replyRateAt } from '../cluster/graphs.ts';
 import { type ClusterHistory, clusterHistory } from '../cluster/history.ts';
 import { type InferredTimeline, inferTimeline } from '../cluster/inferred-timeline.ts';
 import { clusterAt, headline } from '../cluster/moment.ts';
@@ -91,6 +91,9 @@ function show(): void {
   );
   element('h1').textContent = headline(nodes);
   document.title = `${headline(nodes)} · raftwright`;
+  const rate = replyRateAt(history.graphs, atMs);
+  element('#rate').textContent =
+    rate === null ? '' : `${formatCount(Math.round(rate))} requests per second`;
   element('#live').textContent = frozenAtMs === null ? 'Hold' : 'Back to now';
   momentView.show({ atMs, range, nodes, events, guideUrl });
   showPlots(pageState, atMs);

@@ -118,6 +118,22 @@ export function graphsOf(samples: SamplesByNode, zeroMs: number, shown: Span): G
   };
 }
 
+/** The time over which `replyRateAt` averages. */
+const replyRateWindowMs = 3000;
+
+/** The cluster's replies per second just before a moment, with any outcome. Null if no samples cover that time. */
+export function replyRateAt(
+  { stretches, ofClients: [replies] }: Graphs,
+  atMs: number,
+): number | null {
+  const rates = stretches.flatMap(({ fromMs, toMs }, step) => {
+    const values = replies?.curves.flatMap((curve) => curve.values[step] ?? []) ?? [];
+    const isRecent = toMs > atMs - replyRateWindowMs && fromMs < atMs;
+    return isRecent && values.length > 0 ? sumOf(values, (value) => value) : [];
+  });
+  return rates.length === 0 ? null : sumOf(rates, (value) => value) / rates.length;
+}
+
 /** The number of requests that a process has answered with this outcome. */
 export function countReplies({ requests }: NodeSample, outcome: string): number {
   return sumOf(Object.entries(requests), ([type, { codes }]) =>

@@ -50,7 +50,7 @@ function open(t: TestContext, url: string, viewport?: Viewport): Promise<Page> {
 
 const find = (selector: string): string => `document.querySelector(${JSON.stringify(selector)})`;
 const untilText = (page: Page, selector: string, pattern: RegExp) =>
-  page.until(`${pattern}.test(${find(selector)}.textContent)`);
+  page.until(`${pattern}.test(${find(selector)}?.textContent)`);
 
 /** Activates a control by keyboard, as soon as it exists. */
 async function press(page: Page, selector: string): Promise<void> {
@@ -108,12 +108,28 @@ for (const [name, bin] of Object.entries({ 'lin-kv': linKv, 'a course solution':
     const ended = await child.ended;
     assert.equal(ended.status, 0, ended.stdout);
     assert.doesNotMatch(ended.stdout, /Violation/);
-    await untilText(page, '#alerts', /run has ended/);
+    await untilText(page, '#alerts .result.valid', /^VALID.*Copy the report’s address/);
     const report = readFileSync(join(resultsOf(ended), 'report.html'), 'utf8');
     assert.match(report, /\(manual\)/);
     assert.match(report, /You sent write\(1000, 101\)/);
   });
 }
+
+test('the --play page explains a shared key and a missing majority, and the report shows the latency', async (t) => {
+  const { child, url } = await play(t, linKv);
+  await sendUntilOk(url, { kind: 'write', node: 'n0', key: 0, value: 777 });
+  await sendUntilOk(url, { kind: 'read', node: 'n0', key: 0 });
+  const kills = ['n1', 'n2'].map((node) => ({ kind: 'kill', node }));
+  await post(url, [{ kind: 'latency', ms: 500 }, ...kills]);
+  await send(url, { kind: 'write', node: 'n0', key: 1000, value: 1 });
+  const [failed, read] = (await stateAt(url)).requests;
+  assert.deepEqual(failed?.notes, ['Running nodes: 1 of 3, but 2 are needed.']);
+  assert.deepEqual(read?.notes, ['The background clients may also write to this key.']);
+  assert.equal(read?.entryStatus, null);
+  await post(url, [{ kind: 'stop' }]);
+  const report = readFileSync(join(resultsOf(await child.ended), 'report.html'), 'utf8');
+  assert.match(report, /"kind":"latency"[^}]*"text":"500 ms"/);
+});
 
 /** Builds a program that becomes leader without receiving any vote. */
 function buildSelfElectingRaft(): string {

@@ -12,6 +12,7 @@ import type { HistoryEvent } from '../../../model/history/history.ts';
 import type { PlayState } from '../../../show/pages/play/protocol.ts';
 import { conditionsIn, faultsIn, lanesOf } from '../../../show/runs/from-history.ts';
 import { withRecordedCuts } from '../../../show/runs/link-traffic.ts';
+import type { Invocation } from '../../../show/runs/manual-requests.ts';
 import type { TracedCluster } from '../../../show/runs/traced-cluster.ts';
 import type { LiveViolation } from './live-check.ts';
 
@@ -73,8 +74,24 @@ export function liveView(
       conditions: conditions.filter(isRecent),
     })),
     faults,
-    requests: traced.requests.rows(requestRows, history.states, violations),
+    requests: traced.requests.rows(requestRows, history.states, violations, (request) =>
+      explainFailure(request, nodes, faultPeriods),
+    ),
   };
+}
+
+/** Names the nodes that a request needed, if they were killed or paused when it was sent. */
+function explainFailure(
+  { node, timeMs }: Invocation,
+  nodes: readonly string[],
+  faultPeriods: readonly FaultPeriod[],
+): string | null {
+  const conditions = faultPeriods.findLast(({ fromMs }) => fromMs <= timeMs)?.conditions;
+  const running = nodes.filter((it) => (conditions?.get(it) ?? 'up') === 'up');
+  const needed = Math.floor(nodes.length / 2) + 1;
+  if (!running.includes(node)) return `${node} was not running.`;
+  if (running.length >= needed) return null;
+  return `Running nodes: ${running.length} of ${nodes.length}, but ${needed} are needed.`;
 }
 
 function sampledHistory(

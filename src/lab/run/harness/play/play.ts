@@ -10,6 +10,7 @@ import { renderPlayPage } from '../../../show/pages/play/page.ts';
 import {
   type Action,
   type InFlightMessage,
+  type PlayResult,
   type PlayState,
   pollIntervalMs,
   type RequestAction,
@@ -59,7 +60,7 @@ export class Play {
   #stop: () => void = () => {};
   /** When the run stopped accepting actions from the page, or null while it still does. */
   #endMs: number | null = null;
-  #result: string | null = null;
+  #result: PlayResult | null = null;
 
   constructor(options: PlayOptions) {
     this.#options = options;
@@ -93,7 +94,7 @@ export class Play {
   }
 
   /** Publishes the run's result, waits briefly so that open browser tabs can fetch it, and closes the server. */
-  async close(result: string): Promise<void> {
+  async close(result: PlayResult): Promise<void> {
     this.#endMs ??= this.#nowMs;
     this.#result = result;
     await new Promise<void>((resolve) => realClock.after(5 * pollIntervalMs, resolve));

@@ -5,16 +5,22 @@
 
 import { guideUrlOf, MomentView } from '../../../../observe/pages/browser/cluster/moment-view.ts';
 import { element, readData } from '../../../../observe/pages/browser/parts/data.ts';
-import { draw, shape } from '../../../../observe/pages/browser/parts/shapes.ts';
+import { draw, type Shape, shape } from '../../../../observe/pages/browser/parts/shapes.ts';
 import { showTips } from '../../../../observe/pages/browser/parts/tip.ts';
 import { Brush } from '../../../../observe/pages/browser/plots/brush.ts';
 import { LanesPlot } from '../../../../observe/pages/browser/plots/lanes-plot.ts';
 import { type EntryId, headline } from '../../../../observe/pages/cluster/moment.ts';
-import type { Action, PlayData, PlayState, RequestRow } from '../play/protocol.ts';
+import type { Action, PlayData, PlayResult, PlayState, RequestRow } from '../play/protocol.ts';
 import { pollIntervalMs } from '../play/protocol.ts';
 import { Controls } from './play/controls.ts';
 import { Experiments } from './play/experiments.ts';
 import { MessageDots } from './play/message-dots.ts';
+
+const noResponse: PlayResult = {
+  verdict: 'unknown',
+  text: 'The test harness is not responding. If the run has ended, see its terminal for the verdict and the report.',
+  reportUrl: null,
+};
 
 const guideUrl = guideUrlOf(readData<PlayData>().guide);
 const view = new MomentView(hold, () => null);
@@ -56,9 +62,7 @@ async function poll(): Promise<void> {
   for (;;) {
     const atMs = heldMs;
     const next = await fetchState(atMs);
-    const result =
-      'The test harness is not responding. If the run has ended, see its terminal for the verdict and the report.';
-    state = next ?? (state && { ...state, result });
+    state = next ?? (state && { ...state, result: noResponse });
     const hasEnded = next !== null && next.result !== null;
     // If the user moved the time slider during the request, skip this stale state: it would move the slider back.
     if (atMs === heldMs || hasEnded) show();
@@ -73,11 +77,12 @@ function show(): void {
   const hasRoles = shown.nodes.some((node) => node.state !== null);
   element('h1').textContent = hasRoles ? headline(shown.nodes) : 'Roles are unknown';
   const marked = requests.find(({ entry }) => entry !== null)?.entry ?? null;
-  view.show({ ...shown, range, events, note, guideUrl, marked });
+  // The event list gets the space that these leave, and scrolls accordingly.
   showRequests(requests, marked);
+  showAlerts(state);
+  view.show({ ...shown, range, events, note, guideUrl, marked });
   const plot = new LanesPlot(lanes, faults);
   plot.draw(new Brush(element<HTMLCanvasElement>('canvas'), plot.heightPx, range));
-  showAlerts(state);
   controls.show(state);
   experiments.show(state);
   messageDots.show(heldMs === null && result === null ? state : null);
@@ -89,12 +94,13 @@ function show(): void {
 }
 
 function showRequests(requests: readonly RequestRow[], marked: EntryId | null): void {
-  const rows = requests.map(({ request, outcome, violation, entry, entryStatus }) => {
+  const rows = requests.map(({ request, outcome, violation, entry, entryStatus, notes }) => {
     const isMarked = entry !== null && entry === marked;
     return shape('li', { class: violation !== null ? 'violation' : isMarked ? 'marked' : '' }, [
       shape('strong', {}, `${request}: `),
       shape('span', {}, `${outcome}. `),
-      shape('span', { class: 'soft' }, `(${entryStatus})`),
+      shape('span', { class: 'soft' }, entryStatus === null ? '' : `(${entryStatus}) `),
+      shape('em', {}, notes.join(' ')),
       ...(violation === null
         ? []
         : [
@@ -123,14 +129,24 @@ function showAlerts({ story, warnings, result }: PlayState): void {
       ]),
     );
   }
-  draw(
-    element('#alerts'),
-    result === null ? alerts : [shape('p', { class: 'result' }, result), ...alerts],
-  );
+  draw(element('#alerts'), result === null ? alerts : [resultShape(result), ...alerts]);
 }
 
-element('#alerts').addEventListener('click', ({ target }) => {
-  if (target instanceof HTMLButtonElement) hold(Number(target.value));
+/** A page from a server may not link to a file, so the user pastes the report's address. */
+function resultShape({ verdict, text, reportUrl }: PlayResult): Shape {
+  const label = 'Copy the report’s address';
+  const copy = shape('button', { type: 'button', name: 'copy', value: reportUrl ?? '' }, label);
+  return shape('p', { class: `result ${verdict}` }, [
+    shape('strong', {}, text),
+    ...(reportUrl === null ? [] : [copy]),
+  ]);
+}
+
+element('#alerts').addEventListener('click', async ({ target }) => {
+  if (!(target instanceof HTMLButtonElement)) return;
+  if (target.name !== 'copy') return hold(Number(target.value));
+  await navigator.clipboard.writeText(target.value);
+  target.textContent = 'Copied. Paste it into a new tab';
 });
 element('#live').addEventListener('click', () =>
   hold(heldMs === null ? (state?.range.toMs ?? null) : null),

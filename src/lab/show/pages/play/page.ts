@@ -50,7 +50,10 @@ button.next, button.undo { border-color: var(--accent); background: var(--mark);
 #alerts p { border-left: 4px solid var(--down); background: var(--panel); border-radius: .3rem; margin: .3rem 0;
   padding: .3rem .7rem; white-space: pre-wrap; overflow-wrap: anywhere; }
 #alerts button { padding: 0 .5em; }
-#alerts p.result { border-color: var(--accent); }
+#alerts p.result { --verdict: var(--candidate); border-color: var(--verdict);
+  background: color-mix(in srgb, var(--verdict) 18%, var(--paper)); }
+#alerts p.result.valid { --verdict: var(--ok); } #alerts p.result.invalid { --verdict: var(--down); }
+#alerts p.result strong { display: block; margin-bottom: .3rem; } #alerts p:is(.valid, .invalid) strong { font-size: 1.2rem; }
 #cluster { position: relative; } #live { min-width: 8rem; } #picture [data-from], #picture [data-node] { cursor: pointer; }
 #moment #flights { position: absolute; pointer-events: none; }
 canvas { display: block; width: 100%; }

@@ -55,8 +55,16 @@ export interface PlayState {
   readonly messages: readonly InFlightMessage[];
   /** Whether a node's state survives a kill. This is `unknown` for node programs other than raftwright's own. */
   readonly persistence: 'kept' | 'lost' | 'unknown';
-  /** The verdict and the path of the report, once the run has ended. */
-  readonly result: string | null;
+  /** Null until the run has ended. */
+  readonly result: PlayResult | null;
+}
+
+export interface PlayResult {
+  /** `unknown` also stands for a run that was aborted. */
+  readonly verdict: 'valid' | 'invalid' | 'unknown';
+  readonly text: string;
+  /** The report's `file:` URL, or null if there is none. */
+  readonly reportUrl: string | null;
 }
 
 export interface RequestRow {
@@ -66,7 +74,10 @@ export interface RequestRow {
   /** Why the reply is not linearizable; null if the check has found nothing wrong with it. */
   readonly violation: string | null;
   readonly entry: EntryId | null;
-  readonly entryStatus: string;
+  /** Null for a read without a log entry, which needs none. */
+  readonly entryStatus: string | null;
+  /** The circumstances that may explain a surprising outcome, as sentences. */
+  readonly notes: readonly string[];
 }
 
 /** A message in flight. `sender` and `receiver` are node indexes; the span runs from sending to expected delivery. */

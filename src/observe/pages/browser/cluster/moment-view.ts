@@ -28,10 +28,7 @@ export class MomentView {
   readonly #slider = element<HTMLInputElement>('#scrub input');
   readonly #eventList = element('#story');
   readonly #pageOf: (node: string) => string | null;
-  /**
-   * The time and pixel offset of the event that was highlighted at the last redraw. The event list is scrolled only
-   * when one of them changes.
-   */
+  /** The time and layout of the highlighted event at the last redraw. The list is scrolled only when they change. */
   #highlightKey = '';
 
   /** @param pageOf returns the address of a node's own page, or null */
@@ -76,7 +73,7 @@ export class MomentView {
       items.length > 0 ? items : [shape('li', { class: 'soft' }, 'No election or fault.')],
     );
     const item = list.querySelector<HTMLElement>('[aria-current]');
-    const highlightKey = `${current?.atMs} ${item?.offsetTop}`;
+    const highlightKey = `${current?.atMs} ${item?.offsetTop} ${item?.offsetHeight} ${list.clientHeight}`;
     if (item === null || highlightKey === this.#highlightKey) return;
     this.#highlightKey = highlightKey;
     const y = item.offsetTop - list.scrollTop;

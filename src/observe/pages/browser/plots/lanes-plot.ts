@@ -56,7 +56,7 @@ export class LanesPlot implements Plot {
   #faultRow(brush: Brush, name: string, y: number): void {
     const { context } = brush;
     const faults = this.#faults.filter(({ kind }) => faultClass(kind) === name);
-    for (const [position, { fromMs, toMs, text }] of faults.entries()) {
+    for (const [position, { fromMs, toMs }] of faults.entries()) {
       const x = Math.max(left, brush.x(fromMs));
       const end = Math.min(brush.width, brush.x(toMs));
       if (end < left || x > brush.width) continue;
@@ -65,7 +65,12 @@ export class LanesPlot implements Plot {
       context.globalAlpha = 0.18;
       context.fillRect(x, y, end - x, barHeight);
       context.globalAlpha = 1;
-      // Faults can overlap, so a label must also end before the next fault begins.
+      // Faults can overlap, so a label names all that are active, and ends before the next one begins.
+      const text = faults
+        .slice(Math.max(0, position - maxLabelWords), position + 1)
+        .filter((fault, at, earlier) => fault.toMs > fromMs || at === earlier.length - 1)
+        .map((fault) => (name === 'other-fault' ? `${fault.kind} ${fault.text}` : fault.text))
+        .join(', ');
       const labelEnd = Math.min(end, brush.x(faults[position + 1]?.fromMs ?? toMs));
       const fits = (label: string): boolean => x + context.measureText(label).width + 8 < labelEnd;
       const words = text.split(' ').slice(0, maxLabelWords);

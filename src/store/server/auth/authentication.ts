@@ -83,7 +83,7 @@ function authenticated(path: string, method: Method, options: AuthenticationOpti
   };
   /**
    * Whether authentication is disabled. If so, the user in a client certificate is identified anyway,
-   * because authentication may be enabled later, while a stream is still open.
+   * because authentication may be enabled later, while the call is still running.
    */
   const isAuthDisabled = (call: UnaryCall): boolean => {
     if (!machine.access.isEnabled && call.certificateName !== undefined) identify(call, options);
@@ -97,20 +97,37 @@ function authenticated(path: string, method: Method, options: AuthenticationOpti
     identify(call, options) &&
     (!rootOnlyMethods.has(path) || !call.identity || machine.access.isRoot(call.identity.user));
   if (method.kind === 'stream') {
-    const begin = (call: StreamCall): MessageReceiver => {
+    const authorizeStream = (call: StreamCall): void => {
       try {
         authorize(call);
       } catch (error) {
         throw grpcErrorOf(error);
       }
-      return method.handle(call);
+    };
+    /** Starts the handler. Each message is authorized again, as in etcd, because a stream may outlive its token. */
+    const start = (call: StreamCall): MessageReceiver => {
+      const receiver = method.handle(call);
+      return {
+        onMessage(bytes) {
+          if (machine.access.isEnabled) {
+            identify(call, options);
+            authorizeStream(call);
+          }
+          receiver.onMessage(bytes);
+        },
+        onEnd: () => receiver.onEnd(),
+      };
+    };
+    const begin = (call: StreamCall): MessageReceiver => {
+      authorizeStream(call);
+      return start(call);
     };
     return {
       kind: 'stream',
       handle(call) {
         checkNotCorrupt();
         if (!mustWait()) {
-          if (isAuthDisabled(call)) return method.handle(call);
+          if (isAuthDisabled(call)) return start(call);
           if (tryIdentify(call)) return begin(call);
         }
         return bufferUntilReady(call, options, () => begin(call));
@@ -152,6 +169,8 @@ function identify(
   if (signedTokens !== null) {
     const { access } = member.machine;
     const claims = signedTokens.read(token);
+    // A stream is identified again for each message, and its token may have expired since the last one.
+    call.identity = undefined;
     if (claims === null) return true;
     const { username: user, revision } = claims;
     const since = access.find(user)?.since;

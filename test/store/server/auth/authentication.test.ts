@@ -1,9 +1,11 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { realClock } from '../../../../src/replica/index.ts';
+import { snapshotMethod } from '../../../../src/store/api/maintenance.ts';
 import { AccessControl, root } from '../../../../src/store/mvcc/access.ts';
 import type { StreamCall } from '../../../../src/store/rpc/grpc/server.ts';
 import { withAuthentication } from '../../../../src/store/server/auth/authentication.ts';
+import type { Claims, SignedTokens } from '../../../../src/store/server/auth/signed-tokens.ts';
 import { Tokens } from '../../../../src/store/server/auth/tokens.ts';
 import type { StoreMachine } from '../../../../src/store/server/machine/store-machine.ts';
 import { Member, type MemberOptions } from '../../../../src/store/server/member/member.ts';
@@ -105,4 +107,29 @@ test("a stream's resources are released if a message buffered during authenticat
   method.handle(call as unknown as StreamCall).onMessage(Buffer.alloc(1));
   for (const read of waiting) read();
   assert.equal(aborts.length, 1);
+});
+
+test('a request is refused if its JWT has expired since the stream was opened', () => {
+  const access = new AccessControl();
+  access.addUser(root, '');
+  access.grantRole(root, root);
+  access.enable();
+  const { leases, thresholds } = keyspaceInMemory();
+  const machine = { access, leases, thresholds, roster: { corrupt: new Set() } };
+  const member = new Member({
+    node: 'n1',
+    cluster: 'c',
+    machine: machine as unknown as StoreMachine,
+    replica: { status: () => ({ currentTerm: 1 }) } as unknown as MemberOptions['replica'],
+  });
+  let claims: Claims | null = { username: root, revision: access.revision, exp: 1 };
+  const signedTokens = { read: () => claims } as unknown as SignedTokens;
+  const handle = () => ({ onMessage: () => assert.fail('no backup must be sent'), onEnd() {} });
+  const options = { member, tokens: new Tokens(realClock, 1000), signedTokens };
+  const methods = withAuthentication({ [snapshotMethod]: { kind: 'stream', handle } }, options);
+  const method = methods.get(snapshotMethod);
+  assert.equal(method?.kind, 'stream');
+  const stream = method.handle({ metadata: () => 'token' } as unknown as StreamCall);
+  claims = null;
+  assert.throws(() => stream.onMessage(Buffer.alloc(0)), /invalid auth token/);
 });

@@ -35,6 +35,23 @@ test('a file region is prefetched on its third read, and again after the read co
   assert.deepEqual(hot.regions, [5, 5]);
 });
 
+test('a region counts as cached for 10 s after each successful prefetch', async () => {
+  let nowMs = 0;
+  const reads = new PooledReads(() => nowMs);
+  const read: Read = async () => block;
+  const failing = createFile().read;
+  for (; nowMs <= 10_000; nowMs += 10_000) {
+    for (let count = 0; count < 3; count++) {
+      assert.equal(reads.isCached(read, 0, blockBytes), false);
+      await reads.run(read, 0, blockBytes);
+      await reads.run(failing, 0, blockBytes);
+    }
+    assert.equal(reads.isCached(read, 0, regionBytes), true);
+    assert.equal(reads.isCached(read, 1, regionBytes), false, 'the next region was not prefetched');
+    assert.equal(reads.isCached(failing, 0, blockBytes), false);
+  }
+});
+
 test('reads that spread over 10 GB cause little read-ahead', async () => {
   const reads = new PooledReads();
   const { read, regions } = createFile();

@@ -220,6 +220,8 @@ class NodeReader implements ReadableFile {
 
   readAtOnce(offset: number, length: number, into: Uint8Array): Uint8Array | null {
     if (this.#quickReads === null || this.#closing !== null) return null;
+    // A read that misses the page cache would block this thread for as long as the disk hangs.
+    if (!this.#pooledReads.isCached(this.#readNow, offset, length)) return null;
     const bytesRead = this.#quickReads.attempt(length, () => {
       try {
         return fs.readSync(this.#fd, into, 0, length, offset);

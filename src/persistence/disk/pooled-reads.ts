@@ -6,6 +6,8 @@
  * The kernel prefetches only for sequential reads, so random reads would fill the page cache one block at a time. This
  * module prefetches a whole 256 KiB region once it gets several reads in a short time, like InnoDB's "random
  * read-ahead". Prefetching rarely triggers when reads are spread over many gigabytes, which would not fit in the cache.
+ *
+ * Node.js cannot ask whether a read would wait for the disk. A recent prefetch is the only evidence that it will not.
  */
 
 const maxConcurrentReads = 16;
@@ -18,6 +20,11 @@ const hotReads = 3;
 /** The per-region read counts are reset after this many reads in total. */
 const periodReads = 4096;
 
+/** For how long a prefetched region is assumed to stay in the page cache. */
+const cachedMs = 10_000;
+
+const regionOf = (offset: number): number => Math.floor(offset / regionBytes);
+
 export type Read = (offset: number, length: number, into?: Uint8Array) => Promise<Uint8Array>;
 
 export class PooledReads {
@@ -28,18 +35,30 @@ export class PooledReads {
   #reads = 0;
   /** A scratch buffer shared by all read-aheads, which only serve to fill the page cache. */
   #prefetchBuffer: Uint8Array | null = null;
+  /** When the last successful prefetch began, by file and region. */
+  readonly #prefetchedAtMs = new WeakMap<Read, number[]>();
+  readonly #now: () => number;
+
+  constructor(now: () => number = () => performance.now()) {
+    this.#now = now;
+  }
+
+  /** Whether these bytes were prefetched so recently that reading them should not need the disk. */
+  isCached(read: Read, offset: number, length: number): boolean {
+    const times = this.#prefetchedAtMs.get(read) ?? [];
+    const oldestMs = this.#now() - cachedMs;
+    for (let region = regionOf(offset); region <= regionOf(offset + length - 1); region++)
+      if ((times[region] ?? oldestMs) <= oldestMs) return false;
+    return true;
+  }
 
   /** Runs a read within the concurrency limit. `read` identifies the file, so pass the same function each time. */
   async run(read: Read, offset: number, length: number, into?: Uint8Array): Promise<Uint8Array> {
     if (this.#running < maxConcurrentReads) this.#running++;
     else await new Promise<void>((begin) => this.#waiting.push(begin));
     try {
-      const region = Math.floor(offset / regionBytes);
-      if (this.#count(read, region) === hotReads) {
-        this.#prefetchBuffer ??= new Uint8Array(regionBytes);
-        // An I/O error in another part of the region must not fail this read.
-        await read(region * regionBytes, regionBytes, this.#prefetchBuffer).catch(() => {});
-      }
+      const region = regionOf(offset);
+      if (this.#count(read, region) === hotReads) await this.#prefetch(read, region);
       return await read(offset, length, into);
     } finally {
       const next = this.#waiting.shift();
@@ -55,5 +74,21 @@ export class PooledReads {
     const count = (regions.get(region) ?? 0) + 1;
     this.#counts.set(file, regions.set(region, count));
     return count;
+  }
+
+  async #prefetch(read: Read, region: number): Promise<void> {
+    const startMs = this.#now();
+    this.#prefetchBuffer ??= new Uint8Array(regionBytes);
+    try {
+      await read(region * regionBytes, regionBytes, this.#prefetchBuffer);
+    } catch {
+      // An I/O error in another part of the region must not fail the read that caused the prefetch.
+      return;
+    }
+    // Count anew, so that the region is prefetched again if it is still hot after `cachedMs`.
+    this.#counts.get(read)?.delete(region);
+    const times = this.#prefetchedAtMs.get(read) ?? [];
+    times[region] = startMs;
+    this.#prefetchedAtMs.set(read, times);
   }
 }

@@ -1,9 +1,9 @@
 /**
- * Decides whether to read a file on the main thread or in the thread pool.
+ * Limits the time that the main thread spends on reads that should have hit the page cache.
  *
- * Most reads are served from the page cache in microseconds, and the thread pool costs ten times as much. But a cache
- * miss blocks the event loop. So when slow reads have used up their time budget, reads go to the thread pool for a
- * while.
+ * The page cache serves a read in microseconds, and the thread pool costs ten times as much. But under memory pressure,
+ * even recently prefetched pages may be gone. So when slow reads have used up their time budget, reads go to the thread
+ * pool for a while.
  */
 
 /** A read counts as quick up to this duration, in milliseconds. */

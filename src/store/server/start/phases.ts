@@ -94,8 +94,7 @@ export async function createStorage(
     const volume = path === dataDir || path === tablesDir ? volumes.data : volumes.log;
     return retryingDisk(flags.skipsFsync ? withoutSync(disk) : disk, volume);
   };
-  // Allow fast SSTable reads to block this thread. This is safe because the storage engine always fsyncs on other
-  // threads.
+  // Allow SSTable reads from the page cache on this thread. The storage engine always fsyncs on other threads.
   const state = new MemberState(diskOf(tablesDir, metrics.tables, false), {
     ...thresholds,
     loop: host.loop,

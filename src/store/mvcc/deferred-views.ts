@@ -209,20 +209,33 @@ function derived<Value>(
   };
 }
 
-/** Merges views with disjoint keys into one sorted view. */
+/**
+ * Merges views with disjoint keys into one sorted view.
+ *
+ * The views are read in turn, and each only up to the key at which the earlier ones stopped. A view such as `deletedIn`
+ * may skip many keys to find one entry. If it searched the whole range for each page, a scan would take quadratic time.
+ */
 function union<Value>(views: readonly RangeView<Value>[]): RangeView<Value> {
   return {
     read(range, limit, isReverse = false, maxBytes) {
-      const order = (a: string, b: string): number => (a < b === isReverse ? 1 : -1);
-      const reads = views.map((view) => view.read(range, limit, isReverse, maxBytes));
-      return whenAll(reads, (parts) => {
-        // If some reads were truncated, the merged result is only complete up to the first point at which one stopped.
-        const ends = parts.flatMap((part) => (mayHaveMore(part, limit) ? part.slice(-1) : []));
-        const [end] = ends.sort(([a], [b]) => order(a, b));
-        const all = parts.flat().sort(([a], [b]) => order(a, b));
-        const complete = end === undefined ? all : all.slice(0, all.indexOf(end) + 1);
-        return Object.assign(complete.slice(0, limit), { isCut: end !== undefined });
-      });
+      const order = (a: Entry<Value>, b: Entry<Value>): number =>
+        a[0] < b[0] === isReverse ? 1 : -1;
+      const readFrom = (
+        at: number,
+        part: KeyRange,
+        merged: Entries<Value>,
+      ): Entries<Value> | Promise<Entries<Value>> => {
+        const view = views[at];
+        if (view === undefined)
+          return Object.assign(merged.slice(0, limit), { isCut: part !== range });
+        return whenAll([view.read(part, limit, isReverse, maxBytes)], ([found = []]) => {
+          const end = mayHaveMore(found, limit) ? found.at(-1)?.[0] : undefined;
+          const covered = end === undefined ? part : upTo(part, end, isReverse);
+          const kept = merged.filter(([key]) => isIn(covered, key));
+          return readFrom(at + 1, covered, [...kept, ...found].sort(order));
+        });
+      };
+      return readFrom(0, range, []);
     },
     count: (range) =>
       whenAll(
@@ -231,6 +244,10 @@ function union<Value>(views: readonly RangeView<Value>[]): RangeView<Value> {
       ),
   };
 }
+
+/** The part of `range` that a read has covered if its last key is `end`. */
+const upTo = (range: KeyRange, end: string, isReverse: boolean): KeyRange =>
+  isReverse ? { from: end, to: range.to } : { from: range.from, to: `${end}\0` };
 
 /** Like `Promise.all(values).then(next)`, but synchronous if no value is a promise. */
 function whenAll<Value, Result>(

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { createRandom, nextInteger } from '../../../src/raft/index.ts';
+import { viewsAfter } from '../../../src/store/mvcc/deferred-views.ts';
 import { readHistory } from '../../../src/store/mvcc/history.ts';
 import type { Keyspace } from '../../../src/store/mvcc/keyspace.ts';
 import {
@@ -239,6 +240,23 @@ test('many puts into a range whose deletion is deferred make the deletion start 
   assert.deepEqual(after(100), [true, 100]);
   assert.deepEqual(after(306), [true, 100]);
   assert.deepEqual(after(2), [true, 80]);
+});
+
+test('paging through the history of a deleted and refilled range takes linear time', (t) => {
+  const keyspace = keyspaceInMemory();
+  const names = Array.from({ length: 500 }, (_, at) => `b${at}`);
+  for (const key of names) runSync(keyspace.put(putOf(key)));
+  const revision = keyspace.revision + 1;
+  keyspace.restore(revision, 0);
+  keyspace.deferred.add({ revision, position: 0 }, { from: 'a', to: null });
+  for (const key of names) runSync(keyspace.put(putOf(key)));
+  const stored = { ...keyspace.versions.view(), thresholds: defaultThresholds };
+  const { mock } = t.mock.method(stored.live, 'read');
+  const { old } = viewsAfter(keyspace.deferred.remaining, stored);
+  // Each key has its first version, and a tombstone.
+  assert.equal(readInPages(old, everything, 10).length, 2 * names.length);
+  const entriesRead = mock.calls.flatMap(({ result }) => result as Entries<Version>).length;
+  assert.ok(entriesRead <= 2 * names.length, `${entriesRead} entries were read`);
 });
 
 test('at every stage of a deferred deletion, reads return the same results as after an immediate deletion', () => {

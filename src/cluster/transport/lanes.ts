@@ -28,6 +28,12 @@ export const timeoutsToConnect = 4;
 /** The minimum wait for a direct link, which applies on a fast network. */
 const minConnectWaitMs = 250;
 
+/**
+ * How long a relay route may outlast the opening of the direct link. The running link probe may miss that link. The
+ * next one starts about a second later, and needs time to converge.
+ */
+const nextProbeMs = 2000;
+
 /** The response timeout assumed for a link that has never been open, and so may have high latency. */
 const unmeasuredTimeoutMs = 1200;
 
@@ -42,6 +48,8 @@ export class Lanes {
   readonly #options: LanesOptions;
   /** When this node started to relay its messages to each peer. */
   readonly #relayedSinceMs = new Map<string, number>();
+  /** When the direct link to each peer last opened. */
+  readonly #openedAtMs = new Map<string, number>();
 
   constructor(options: LanesOptions) {
     this.#options = options;
@@ -68,6 +76,7 @@ export class Lanes {
   /** Records that the direct link to a peer has opened, so that its relay route will soon be abandoned. */
   recordOpened(peer: string): void {
     this.#relayedSinceMs.delete(peer);
+    this.#openedAtMs.set(peer, this.#options.clock.now());
   }
 
   /**
@@ -83,6 +92,8 @@ export class Lanes {
     const first = measures(next);
     // A network without link measurements has no connection setup, so there is no direct link to wait for.
     if (first === null) return false;
+    const openedAtMs = this.#openedAtMs.get(receiver) ?? Number.NEGATIVE_INFINITY;
+    if (clock.now() - openedAtMs < nextProbeMs) return true;
     const directMs = measures(receiver)?.responseTimeoutMs ?? unmeasuredTimeoutMs;
     const waitMs = timeoutsToConnect * Math.max(first.responseTimeoutMs, directMs);
     return clock.now() - sinceMs < Math.max(minConnectWaitMs, waitMs);

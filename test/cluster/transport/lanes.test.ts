@@ -74,6 +74,17 @@ test('a large message is relayed only over an established route, and no copy is 
   assert.equal(relayed('a', ['b'], 100_000), null);
 });
 
+test('after a fast direct link has opened, a large message is not relayed before the next link probe can find that link', () => {
+  const { time, link, lanes, relayed } = setUp();
+  link.responseTimeoutMs = 2;
+  lanes.recordOpened('b');
+  const laneAt = (ms: number) => {
+    time.ms = ms;
+    return relayed('a', ['b'], 100_000);
+  };
+  assert.deepEqual([0, 1100, 2000].map(laneAt), [null, null, 'bulk']);
+});
+
 test('a large command result is relayed even over a new route, and no copy is sent on the direct link', () => {
   const { relayed } = setUp();
   assert.equal(relayed('a', ['b'], 100_000, 'forwardResponse'), 'bulk');

@@ -27,6 +27,7 @@ import type { LeaseClock } from '../leases/lease-clock.ts';
 import type { LeaseTimes } from '../leases/lease-times.ts';
 import { kindOf, type Problems } from '../log/problems.ts';
 import type { Member } from '../member/member.ts';
+import { blockingMethods } from '../request-log/slow-requests.ts';
 import type { DiskSpace } from '../space/disk-space.ts';
 import type { WatchHub } from '../watches/watch-hub.ts';
 
@@ -84,13 +85,15 @@ export function registerStoreMetrics(
   });
   const durations = registry.histogram({
     name: 'grpc_server_handling_seconds',
-    help: 'Latency of gRPC calls.',
+    help: 'Latency of gRPC calls, except those that wait by design, such as Lock.',
     unit: 'seconds',
     labels,
     upperBounds: exponentialBuckets(0.0001, 2, 18),
   });
   const count = (values: CallLabels): CallMetrics => {
-    const times = durations.labels(...values);
+    const [method] = values;
+    // Otherwise etcd's alert etcdGRPCRequestsSlow would fire whenever clients wait for a lock.
+    const times = blockingMethods.includes(method) ? null : durations.labels(...values);
     // Create the OK series up front, because the dashboard computes active streams as started minus handled.
     const byCode: Pick<Counter, 'inc'>[] = [handled.labels(codeName(0), ...values)];
     return {
@@ -98,7 +101,7 @@ export function registerStoreMetrics(
       onHandled(code, durationMs) {
         byCode[code] ??= handled.labels(codeName(code), ...values);
         byCode[code].inc();
-        times.observe(durationMs / 1000);
+        times?.observe(durationMs / 1000);
       },
     };
   };

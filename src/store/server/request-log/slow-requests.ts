@@ -22,8 +22,8 @@ export interface SlowRequestsOptions {
   readonly roundTripMs: () => number;
 }
 
-/** Methods that block by design, waiting for other clients or members. They are never logged as slow. */
-const blockingMethods = [
+/** Methods that block by design, waiting for other clients or members. Their duration says nothing about this member. */
+export const blockingMethods: readonly string[] = [
   'Lock',
   'Campaign',
   'MemberRemove',

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { setTimeout } from 'node:timers/promises';
+import { lockRequest } from '../../../../src/store/api/concurrency.ts';
 import { rangeRequest } from '../../../../src/store/api/kv.ts';
 import { healthCheckRequest, healthCheckResponse } from '../../../../src/store/api/maintenance.ts';
 import { GrpcClient } from '../../../../src/store/rpc/grpc/client.ts';
@@ -138,6 +139,16 @@ test("a member exports the metrics that etcd's dashboard and alerts use", async 
     await scrape(0),
     new RegExp(`^etcd_network_active_peers.*Remote="${id}"\\} 0$`, 'm'),
   );
+});
+
+test("Lock calls are counted, but not timed, so that waiting does not fire etcd's alert on slow requests", async () => {
+  const [port = 0] = (await Members.start(1)).ports;
+  const client = await GrpcClient.connect(port);
+  await client.unary('/v3lockpb.Lock/Lock', lockRequest.encode({ name: 'lock' }));
+  client.close();
+  const metrics = await (await fetch(`http://127.0.0.1:${port}/metrics`)).text();
+  assert.match(metrics, /^grpc_server_handled_total\{grpc_code="OK",grpc_method="Lock".* 1$/m);
+  assert.doesNotMatch(metrics, /^grpc_server_handling_seconds.*"Lock"/m);
 });
 
 test('metrics are exported when the keys are on disk', async () => {

@@ -59,8 +59,6 @@ export const exemptions = {
   reservedSpace:
     'a write times out because space is reserved for writes that a voter has not applied yet',
   fullLeader: 'an election is held because the leader is low on disk space',
-  undeferredCopies:
-    'a write exceeds its size estimate because it hits the limit on deferred deletions, while disk space is plentiful',
   hiddenLimit: 'a disk counts as full for a while after ENOSPC, although it reports free space',
   externallyFilled:
     'a member waits for space after another program filled its disk, or after an injected ENOSPC',

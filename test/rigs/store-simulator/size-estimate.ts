@@ -3,6 +3,8 @@
  * it adds to the log and to the storage engine.
  */
 
+import { copyBytesIn } from '../../../src/store/mvcc/copy-bytes.ts';
+import type { Keyspace } from '../../../src/store/mvcc/keyspace.ts';
 import { releasing } from '../../../src/store/mvcc/ordered-map.ts';
 import { stepByStep } from '../../../src/store/mvcc/steps.ts';
 import { estimateSize } from '../../../src/store/server/space/size-estimate.ts';
@@ -15,6 +17,16 @@ import { authStatus, type Write } from './operations.ts';
  * collector reserves its own disk space, so its writes must not be counted.
  */
 const pauseMs = 100;
+
+/** The bytes that the deferred deletions have yet to copy to the history. */
+function deferredBytesOf({ deferred, versions, thresholds }: Keyspace): Promise<number> {
+  return releasing(versions.view(), async (stored) => {
+    let bytes = 0;
+    for (const { rest } of deferred.remaining)
+      bytes += await stepByStep(copyBytesIn({ ...stored, thresholds }, rest), () => null);
+    return bytes;
+  });
+}
 
 export async function checkSizeEstimate(root: Client, write: Write): Promise<void> {
   const { world, modelHistory } = root.context;
@@ -35,6 +47,7 @@ export async function checkSizeEstimate(root: Client, write: Write): Promise<voi
       () => null,
     ),
   );
+  const deferredBytes = await deferredBytesOf(keyspace);
   const pause = world.sleep(2 * pauseMs);
   let isHeld = false;
   space.holdCollector = () => {
@@ -66,9 +79,10 @@ export async function checkSizeEstimate(root: Client, write: Write): Promise<voi
     // The space for deleting a leased key was already reserved when the key was put.
     const reservedBytes = estimatedBytes + Math.max(0, keysBytes - keyspace.leases.keysBytes);
     const hitDeferralLimit = !isLowOnSpace && counts.undeferredCopies > undeferredCopies;
-    const detail = `${root.name} reserves ${reservedBytes} bytes, but uses ${usedBytes} for ${write.text}`;
-    if (usedBytes > reservedBytes && hitDeferralLimit) world.recordExemption('undeferredCopies');
-    else if (usedBytes > reservedBytes)
+    // While space is plentiful, such a write copies its own ranges at once, or advances the earlier deletions.
+    const copiedBytes = hitDeferralLimit ? estimate.rangeBytes + deferredBytes : 0;
+    const detail = `${root.name} reserves ${reservedBytes} bytes and may copy ${copiedBytes}, but uses ${usedBytes} for ${write.text}`;
+    if (usedBytes > reservedBytes + copiedBytes)
       world.fail('a write uses no more space than was reserved', detail);
   }
   await writing;

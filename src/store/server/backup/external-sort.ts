@@ -32,15 +32,26 @@ interface Run {
 }
 
 export class ExternalSort {
+  /** The number of strings that were added. */
+  count = 0;
   readonly #tempFile: TempFile;
   readonly #runBytes: number;
+  readonly #stepItems: number;
   readonly #runs: Run[] = [];
   #strings: string[] = [];
   #bytes = 0;
   #fileBytes = 0;
 
-  /** @param runBytes the memory limit for buffered strings, in bytes */
-  constructor(tempFile: TempFile, runBytes: number) {
+  /**
+   * @param runBytes the memory limit for buffered strings, in bytes
+   * @param stepItems how many strings one step sorts. Larger steps are faster, but block other work
+   */
+  constructor(
+    tempFile: TempFile,
+    runBytes: number,
+    stepItems: number = defaultThresholds.stepPairs,
+  ) {
+    this.#stepItems = stepItems;
     this.#tempFile = tempFile;
     this.#runBytes = runBytes;
   }
@@ -49,6 +60,7 @@ export class ExternalSort {
   *add(...parts: readonly string[]): Steps<void> {
     // Use `join`, because the result of `+` would keep the parts alive, along with any strings they were sliced from.
     const text = parts.join('');
+    this.count++;
     this.#strings.push(text);
     this.#bytes += overheadBytes + text.length;
     if (this.#bytes >= this.#runBytes) yield* this.#writeRun();
@@ -57,11 +69,11 @@ export class ExternalSort {
   /** Sorts the strings that are still buffered. Must be called after the last `add`, and before reading. */
   *finish(): Steps<void> {
     if (this.#runs.length > 0) yield* this.#writeRun();
-    else this.#strings = [...(yield* sortSteps(this.#strings, defaultThresholds.stepPairs))];
+    else this.#strings = [...(yield* sortSteps(this.#strings, this.#stepItems))];
   }
 
   *#writeRun(): Steps<void> {
-    const strings = yield* sortSteps(this.#strings, defaultThresholds.stepPairs);
+    const strings = yield* sortSteps(this.#strings, this.#stepItems);
     this.#strings = [];
     this.#bytes = 0;
     const blockLengths: number[] = [];
@@ -85,6 +97,7 @@ export class ExternalSort {
   /** Returns a function that yields the next batch of strings in sorted order, and an empty batch at the end. */
   reader(): () => Steps<readonly string[]> {
     let open = this.#runs.map((run) => new RunReader(this.#tempFile, run));
+    const stepItems = this.#stepItems;
     let inMemory = this.#strings;
     return function* () {
       for (const run of open) if (run.isEmpty) yield* run.readBlock();
@@ -99,7 +112,7 @@ export class ExternalSort {
       const bound = open.map(({ last }) => last).reduce((a, b) => (a < b ? a : b));
       const strings: string[] = [];
       for (const run of open) run.takeUpTo(bound, strings);
-      return yield* sortSteps(strings, defaultThresholds.stepPairs);
+      return yield* sortSteps(strings, stepItems);
     };
   }
 

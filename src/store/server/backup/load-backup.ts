@@ -11,9 +11,9 @@ import { type Change, type Engine, MachineEngine, nodeDisk } from '../../lsm/ind
 import { type BackupEvent, changeOf, isLive, isOld } from '../../mvcc/backup.ts';
 import { tombstoneOf } from '../../mvcc/history.ts';
 import { Keyspace } from '../../mvcc/keyspace.ts';
-import type { KeyValue } from '../../mvcc/requests.ts';
+import type { Bytes, KeyValue } from '../../mvcc/requests.ts';
 import { runSync } from '../../mvcc/steps.ts';
-import { withValue } from '../../mvcc/values.ts';
+import { hasInlineValue, textOf, withValue } from '../../mvcc/values.ts';
 import {
   changeKey,
   delimited,
@@ -29,11 +29,17 @@ import { StoreMachine } from '../machine/store-machine.ts';
 import { pauses } from '../pauses.ts';
 import type { EngineMap } from '../state/engine-map.ts';
 import { EngineVersions } from '../state/engine-versions.ts';
-import { newestFormat } from '../state/records.ts';
+import {
+  changeFormat,
+  newestFormat,
+  oldFormat,
+  valueFormat,
+  writeLatin1,
+} from '../state/records.ts';
+import { Scratch } from '../state/scratch.ts';
 import { ExternalSort } from './external-sort.ts';
 import { checkFreeSpace } from './free-space.ts';
-import { maxCopiedBytes } from './limits.ts';
-import type { Backup } from './read-backup.ts';
+import type { Backup, ReadEvent } from './read-backup.ts';
 import { type OnProgress, type RestoredState, restoreEngineOptions } from './restore-types.ts';
 import { encodeInt64 } from './schema.ts';
 import { blockingTempFile } from './temp-file.ts';
@@ -76,22 +82,22 @@ export async function loadBackup(backup: Backup, options: LoadOptions): Promise<
 
 /**
  * The type tags of the external sort's records. A record consists of the user key, the event's key in the `changes`
- * map, a tag and a payload. For a small key-value pair (`copied`), the payload is the encoded pair. For a `large` one,
- * it is the pair's offset and length in the backup file, followed by its metadata.
+ * map, and a tag. For a put, the version follows, encoded as the engine stores it. If its value is stored separately,
+ * the version is preceded by the offset and the length of the key-value pair in the backup file.
  */
-const tags = { deletion: 'd', copied: 'c', large: 'l' } as const;
+const tags = { deletion: 'd', inline: 'i', separate: 's' } as const;
 
 interface SortedEvent extends BackupEvent {
   /** The event's key in `changes`. */
   readonly at: string;
-  /** The end of the sort record: its type tag and payload (see `tags`). */
-  readonly rest: string;
+  /** The encoded version of a put. */
+  readonly version: string;
+  /** Where the key-value pair is in the backup file. Empty unless the value is stored separately. */
+  readonly location: string;
 }
 
 /** A key of a map, and its encoded value. */
-type MapEntry = readonly [key: string, value: Uint8Array];
-
-const emptyValue = new Uint8Array(0);
+type MapEntry = readonly [key: string, value: Bytes];
 
 /** The target size of a table, in bytes. */
 const targetTableBytes = 8 * 2 ** 20;
@@ -99,17 +105,60 @@ const targetTableBytes = 8 * 2 ** 20;
 /** While an SSTable is being written, the free disk space is checked each time this many bytes have been added. */
 const spaceCheckBytes = 64 * 1024;
 
-/** The length of a reference to a large key-value pair in the backup file: 1 tag byte, 8 for offset and 8 for size. */
-const locationLength = 17;
+/** The length of a `location`: 8 bytes for the offset, and 8 for the size. */
+const locationLength = 16;
 
-/**
- * If a key-value pair's value is large enough to be stored separately, returns the pair's encoded metadata. Otherwise
- * returns an empty string. With the metadata, the loader can write the keys without random reads of their values.
- */
-function encodedVersionOf(pair: Buffer): string {
-  const kv = keyValue.decode(pair);
-  if (kv.value.length < defaultThresholds.apartBytes) return '';
-  return Buffer.from(newestFormat.encode(withValue(kv, kv.value.length))).toString('latin1');
+/** The length of a key in `changes`. */
+const changeKeyLength = 16;
+
+/** Progress is reported once for this many records. */
+const progressRecords = 64;
+
+/** Returns the end of an event's sort record: see `tags`. */
+function payloadOf({ isDeletion, kv, entry }: ReadEvent): string {
+  if (isDeletion) return tags.deletion;
+  if (kv.value.length < defaultThresholds.apartBytes)
+    return tags.inline + textOf(newestFormat.encode(kv));
+  const location = sortable(entry.offset) + sortable(entry.value.length);
+  return tags.separate + location + textOf(newestFormat.encode(withValue(kv, kv.value.length)));
+}
+
+function parseEvent(text: string): SortedEvent {
+  const [key, keyEnd] = delimitedKeyIn(text, 0);
+  const tagAt = keyEnd + changeKeyLength;
+  const versionAt = tagAt + 1 + (text[tagAt] === tags.separate ? locationLength : 0);
+  const at = text.slice(keyEnd, tagAt);
+  return {
+    key,
+    revision: revisionOf(at),
+    isDeletion: text[tagAt] === tags.deletion,
+    at,
+    version: text.slice(versionAt),
+    location: text.slice(tagAt + 1, versionAt),
+  };
+}
+
+/** Begins the records of maps without values. A record with one part would keep its whole event in memory. */
+const keyTag = 'k';
+
+const keyEntry = (text: string): MapEntry => [text.slice(keyTag.length), ''];
+
+const entryIn = (text: string, keyLength: number): MapEntry => [
+  text.slice(0, keyLength),
+  text.slice(keyLength),
+];
+
+const changeEntry = (text: string): MapEntry => entryIn(text, changeKeyLength);
+
+/** A key in `old` is a delimited key, followed by a revision of 8 bytes. */
+const oldEntry = (text: string): MapEntry => entryIn(text, delimitedKeyIn(text, 0)[1] + 8);
+
+/** Returns `bytes` in the scratch buffer, unless it is a buffer already. */
+function bytesIn(scratch: Scratch, bytes: Bytes): Uint8Array {
+  if (typeof bytes !== 'string') return bytes;
+  const buffer = scratch.take(bytes.length);
+  writeLatin1(buffer, 0, bytes);
+  return buffer;
 }
 
 class Loader {
@@ -119,176 +168,158 @@ class Loader {
   readonly #engine: Engine;
   readonly #versions: EngineVersions;
   readonly #options: LoadOptions;
-  readonly #events: ExternalSort;
-  /** The maps `changes`, `leased` and `values` are not ordered by user key, so each needs its own external sort. */
-  readonly #changes: ExternalSort;
-  readonly #leased: ExternalSort;
-  readonly #values: ExternalSort;
-  readonly #counts = { events: 0, changes: 0, leased: 0, values: 0 };
+  readonly #scratch = new Scratch();
+  /** One pass over the sorted `events` writes the map `live`, and fills the sorts for the other maps. */
+  readonly #sorts: Record<
+    'events' | 'keys' | 'old' | 'changes' | 'leased' | 'values',
+    ExternalSort
+  >;
 
   constructor(backup: Backup, { engine }: MachineEngine, options: LoadOptions) {
     const versions = new EngineVersions({ engine });
     this.#engine = engine;
     const { directory, sortBytes } = options;
-    const createSort = (): ExternalSort => new ExternalSort(blockingTempFile(directory), sortBytes);
+    const createSort = (bytes: number): ExternalSort =>
+      new ExternalSort(blockingTempFile(directory), bytes, Number.POSITIVE_INFINITY);
     this.keyspace = new Keyspace(versions);
     this.#backup = backup;
     this.#versions = versions;
     this.#options = options;
-    this.#events = createSort();
-    this.#changes = createSort();
-    this.#leased = createSort();
-    this.#values = createSort();
+    // The last five sorts are filled at the same time, so each gets less memory.
+    this.#sorts = {
+      events: createSort(sortBytes),
+      keys: createSort(sortBytes / 2),
+      old: createSort(sortBytes / 2),
+      changes: createSort(sortBytes / 2),
+      leased: createSort(sortBytes / 2),
+      values: createSort(sortBytes / 2),
+    };
   }
 
   async load(): Promise<void> {
     const { keys, live, old, changes, leased, values } = this.#versions;
+    const sorts = this.#sorts;
     try {
       await this.#sortEvents();
-      await this.#write(keys, this.#keyEntries());
       await this.#write(live, this.#liveEntries());
-      if (!this.#options.newestOnly) await this.#write(old, this.#oldEntries());
-      await this.#events.close();
-      await this.#write(changes, this.#changeRecords());
-      await this.#write(leased, this.#leasedKeys());
-      await this.#write(values, this.#largeValues());
+      await sorts.events.close();
+      await this.#write(keys, this.#read(sorts.keys, 'indexing the keys', keyEntry));
+      await this.#write(old, this.#read(sorts.old, 'writing the history', oldEntry));
+      await this.#write(changes, this.#read(sorts.changes, 'indexing the history', changeEntry));
+      await this.#write(leased, this.#read(sorts.leased, 'indexing the leases', keyEntry));
+      const valueEntry = (text: string): MapEntry => this.#valueEntry(text);
+      await this.#write(values, this.#read(sorts.values, 'writing the large values', valueEntry));
     } finally {
-      for (const sort of [this.#events, this.#changes, this.#leased, this.#values])
-        await sort.close();
+      for (const sort of Object.values(sorts)) await sort.close();
     }
     this.keyspace.restore(this.#backup.revision, this.#backup.compactRevision);
   }
 
   async #sortEvents(): Promise<void> {
     const pause = pauses(realLoop);
+    const { events } = this.#sorts;
     let [last, position] = [0, 0];
-    for (const { key, revision, isDeletion, entry, readBytes } of this.#backup.events()) {
-      const { value, offset } = entry;
+    for (const event of this.#backup.events()) {
+      const { key, revision, readBytes } = event;
       position = revision === last ? position + 1 : 0;
       last = revision;
-      const rest = isDeletion
-        ? tags.deletion
-        : value.length > maxCopiedBytes
-          ? tags.large + sortable(offset) + sortable(value.length) + encodedVersionOf(value)
-          : tags.copied + value.toString('latin1');
-      runSync(this.#events.add(delimited(key), changeKey(revision, position), rest));
-      this.#counts.events++;
+      runSync(events.add(delimited(key), changeKey(revision, position), payloadOf(event)));
+      if (events.count % progressRecords !== 1) continue;
       this.#options.onProgress('sorting the keys', readBytes, this.#backup.file.bytes);
-      const waiting = pause();
-      if (waiting !== null) await waiting;
+      await pause();
     }
-    runSync(this.#events.finish());
-  }
-
-  *#keyEntries(): Iterable<MapEntry> {
-    const { compactRevision } = this.#backup;
-    for (const [previous, event, next] of this.#sortedEvents('indexing the keys')) {
-      if (!this.#options.newestOnly && event.revision >= compactRevision) {
-        const change = changeOf(event, previous, (put) => this.#pairOf(put));
-        if (change.hidden !== undefined) this.keyspace.sizes.add(change.hidden);
-        const encoded = Buffer.from(this.#versions.changes.format.encode(change)).toString(
-          'latin1',
-        );
-        runSync(this.#changes.add(event.at, encoded));
-        this.#counts.changes++;
-      }
-      if (isLive(event, next)) yield [event.key, emptyValue];
-    }
-    runSync(this.#changes.finish());
   }
 
   *#liveEntries(): Iterable<MapEntry> {
-    for (const [, event, next] of this.#sortedEvents('writing the keys')) {
-      if (!isLive(event, next)) continue;
-      const kv = this.#versionOf(event);
-      this.keyCount++;
-      this.keyspace.sizes.add(kv);
-      if (kv.lease !== 0n) {
-        runSync(this.#leased.add(encodeInt64(kv.lease), kv.key));
-        this.#counts.leased++;
-      }
-      yield [kv.key, Buffer.from(this.#versions.live.format.encode(kv))];
-    }
-    runSync(this.#leased.finish());
-  }
-
-  *#oldEntries(): Iterable<MapEntry> {
-    for (const [, event, next] of this.#sortedEvents('writing the history')) {
-      if (!isOld(event, next, this.#backup.compactRevision)) continue;
-      const kv = this.#versionOf(event);
-      this.keyspace.sizes.add(kv);
-      yield [oldKey(kv.key, event.revision), Buffer.from(this.#versions.old.format.encode(kv))];
-    }
-  }
-
-  /** Returns the key version to store for a backup event. A large value is queued for `#largeValues` to write later. */
-  #versionOf(event: SortedEvent): Version {
-    const { key, revision, rest } = event;
-    const [location, version] = [rest.slice(0, locationLength), rest.slice(locationLength)];
-    if (rest[0] !== tags.large || version === '') return this.#pairOf(event);
-    runSync(this.#values.add(sortable(revision), delimited(key), location));
-    this.#counts.values++;
-    return newestFormat.decode(key, Buffer.from(version, 'latin1'));
-  }
-
-  *#largeValues(): Iterable<MapEntry> {
-    runSync(this.#values.finish());
-    for (const text of this.#read(this.#values, 'writing the large values', this.#counts.values)) {
-      const kv = this.#pairAt(text.slice(delimitedKeyIn(text, 8)[1]));
-      yield [valueKey(kv), Buffer.from(this.#versions.values.format.encode(kv.value))];
-    }
-  }
-
-  *#changeRecords(): Iterable<MapEntry> {
-    for (const text of this.#read(this.#changes, 'indexing the history', this.#counts.changes)) {
-      yield [text.slice(0, 16), Buffer.from(text.slice(16), 'latin1')];
-    }
-  }
-
-  *#leasedKeys(): Iterable<MapEntry> {
-    for (const text of this.#read(this.#leased, 'indexing the leases', this.#counts.leased)) {
-      yield [text, emptyValue];
-    }
-  }
-
-  /** Yields each event together with the previous and the next event of the same key. */
-  *#sortedEvents(
-    step: string,
-  ): Iterable<readonly [SortedEvent | undefined, SortedEvent, SortedEvent | undefined]> {
     let previous: SortedEvent | undefined;
     let event: SortedEvent | undefined;
-    for (const text of this.#read(this.#events, step, this.#counts.events)) {
-      const [key, end] = delimitedKeyIn(text, 0);
-      const [at, rest] = [text.slice(end, end + 16), text.slice(end + 16)];
-      const next = { key, revision: revisionOf(at), isDeletion: rest === tags.deletion, at, rest };
-      const isSameKey = event?.key === key;
-      if (event !== undefined) yield [previous, event, isSameKey ? next : undefined];
+    for (const next of this.#read(this.#sorts.events, 'writing the keys', parseEvent)) {
+      const isSameKey = event?.key === next.key;
+      if (event && this.#distribute(previous, event, isSameKey ? next : undefined))
+        yield [event.key, event.version];
       previous = isSameKey ? event : undefined;
       event = next;
     }
-    if (event !== undefined) yield [previous, event, undefined];
+    if (event && this.#distribute(previous, event, undefined)) yield [event.key, event.version];
   }
 
-  *#read(sort: ExternalSort, step: string, total: number): Iterable<string> {
+  /**
+   * Adds an event to the sorts of the maps that it belongs in. `previous` and `next` are its neighbours with the same key.
+   *
+   * @returns whether it belongs in `live`
+   */
+  #distribute(
+    previous: SortedEvent | undefined,
+    event: SortedEvent,
+    next: SortedEvent | undefined,
+  ): boolean {
+    if (!this.#options.newestOnly) this.#addToHistory(previous, event, next);
+    if (!isLive(event, next)) return false;
+    const { key, lease } = this.#keep(event);
+    this.keyCount++;
+    runSync(this.#sorts.keys.add(keyTag, key));
+    if (lease !== 0n) runSync(this.#sorts.leased.add(keyTag, encodeInt64(lease), key));
+    return true;
+  }
+
+  #addToHistory(
+    previous: SortedEvent | undefined,
+    event: SortedEvent,
+    next: SortedEvent | undefined,
+  ): void {
+    const { compactRevision } = this.#backup;
+    if (event.revision >= compactRevision) {
+      const change = changeOf(event, previous, (put) => this.#pairOf(put));
+      if (change.hidden !== undefined) this.keyspace.sizes.add(change.hidden);
+      runSync(this.#sorts.changes.add(event.at, textOf(changeFormat.encode(change))));
+    }
+    if (!isOld(event, next, compactRevision)) return;
+    const version = textOf(oldFormat.encode(this.#keep(event)));
+    runSync(this.#sorts.old.add(oldKey(event.key, event.revision), version));
+  }
+
+  /** Counts the size of an event's version, and queues a separately stored value to be written later. */
+  #keep(event: SortedEvent): Version {
+    const { key, revision, location } = event;
+    const version = this.#versionOf(event);
+    this.keyspace.sizes.add(version);
+    if (location !== '')
+      runSync(this.#sorts.values.add(sortable(revision), delimited(key), location));
+    return version;
+  }
+
+  #versionOf({ key, revision, isDeletion, version }: SortedEvent): Version {
+    if (isDeletion) return tombstoneOf(key, revision);
+    return newestFormat.decode(key, bytesIn(this.#scratch, version));
+  }
+
+  #pairOf(event: SortedEvent): KeyValue {
+    const version = this.#versionOf(event);
+    return hasInlineValue(version) ? version : this.#pairAt(event.location);
+  }
+
+  #pairAt(location: string): KeyValue {
+    const [offset, length] = [revisionOf(location), revisionOf(location.slice(8))];
+    return keyValue.decode(this.#backup.file.read(offset, length));
+  }
+
+  #valueEntry(text: string): MapEntry {
+    const kv = this.#pairAt(text.slice(-locationLength));
+    return [valueKey(kv), Buffer.from(valueFormat.encode(kv.value))];
+  }
+
+  /** Finishes a sort, and yields its parsed records. */
+  *#read<Item>(sort: ExternalSort, step: string, parse: (text: string) => Item): Iterable<Item> {
+    runSync(sort.finish());
     const read = sort.reader();
     let done = 0;
     for (let records = runSync(read()); records.length > 0; records = runSync(read())) {
       for (const text of records) {
-        this.#options.onProgress(step, done++, total);
-        yield text;
+        if (done % progressRecords === 0) this.#options.onProgress(step, done, sort.count);
+        done++;
+        yield parse(text);
       }
     }
-  }
-
-  #pairOf({ key, revision, isDeletion, rest }: SortedEvent): KeyValue {
-    return isDeletion ? tombstoneOf(key, revision) : this.#pairAt(rest);
-  }
-
-  /** Decodes the key-value pair in a sort record's tag and payload, reading it from the backup file if it is large. */
-  #pairAt(rest: string): KeyValue {
-    if (rest[0] === tags.copied) return keyValue.decode(Buffer.from(rest.slice(1), 'latin1'));
-    const [offset, length] = [revisionOf(rest.slice(1)), revisionOf(rest.slice(9))];
-    return keyValue.decode(this.#backup.file.read(offset, length));
   }
 
   /** Writes a map's sorted entries to the storage engine, one SSTable at a time. */
@@ -297,6 +328,7 @@ class Loader {
     let step = iterator.next();
     let failure: unknown;
     const { directory } = this.#options;
+    const [keyMemory, valueMemory] = [new Scratch(), new Scratch()];
     function* table(): Iterable<Change> {
       let checkedUntil = 0;
       try {
@@ -313,7 +345,7 @@ class Loader {
             // any of them to disk yet.
             checkFreeSpace(directory, checkedUntil);
           }
-          yield [map.keyOf(key), value];
+          yield [map.keyOf(key, keyMemory.take(1 + key.length)), bytesIn(valueMemory, value)];
         }
       } catch (error) {
         // Rethrow the error later, outside the storage engine, which would mistake it for a disk failure.

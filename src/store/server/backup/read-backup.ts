@@ -270,6 +270,8 @@ export class Backup {
           `a key-value pair with mod revision ${kv.modRevision} is stored at revision ${revision}`,
         );
       }
+      if (kv.createRevision < 0 || kv.version < 0)
+        throw new BoltError(`the key-value pair at revision ${revision} has a negative number`);
       this.#lastEventRevision = revision;
       readBytes += entryBytes(entry.key, entry.value.length);
       yield { key: kv.key, revision, isDeletion, kv, entry, readBytes };

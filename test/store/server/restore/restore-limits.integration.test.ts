@@ -14,7 +14,7 @@ import {
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, test } from 'node:test';
-import { keyValue } from '../../../../src/store/api/kv.ts';
+import { type KeyValue, keyValue } from '../../../../src/store/api/kv.ts';
 import { revisionKey } from '../../../../src/store/server/backup/schema.ts';
 import { parseMemberFlags } from '../../../../src/store/server/config/flags.ts';
 import { restore } from '../../../../src/store/server/restore/restore.ts';
@@ -27,8 +27,13 @@ import { Members, program } from '../members.ts';
 const directory = mkdtempSync(join(tmpdir(), 'raftwright-restore-limits-'));
 after(() => rmSync(directory, { recursive: true }));
 
-/** Writes a backup in which each revision puts one key. A nonzero `shift` corrupts the keys' stored revisions. */
-function backupWith(name: string, count: number, valueBytes: number, shift = 0): string {
+/** Writes a backup in which each revision puts one key. `wrong` replaces fields of each pair. */
+function backupWith(
+  name: string,
+  count: number,
+  valueBytes: number,
+  wrong: Partial<KeyValue> = {},
+): string {
   const entries = Array.from({ length: count }, (_, at): [string, string] => {
     const main = at + 2;
     const value = `${at}`.padEnd(valueBytes, '.');
@@ -36,8 +41,9 @@ function backupWith(name: string, count: number, valueBytes: number, shift = 0):
       key: `key ${at}`,
       value,
       createRevision: main,
-      modRevision: main + shift,
+      modRevision: main,
       version: 1,
+      ...wrong,
     };
     return [
       revisionKey({ main, sub: 0, isDeletion: false }),
@@ -137,9 +143,10 @@ test('corruption found late in a restore is reported, and no files are left behi
     assert.ok(!existsSync(target));
   };
   await assertRestoreFails(
-    backupWith('shifted', 3, 10, 1),
+    backupWith('shifted', 3, 10, { modRevision: 3 }),
     /a key-value pair with mod revision 3 is stored at revision 2/,
   );
+  await assertRestoreFails(backupWith('negative', 3, 10, { version: -1 }), /has a negative number/);
   const corrupt = join(directory, 'damaged');
   await run(program, ['restore', backupWith('whole', 3, 10), '--data-dir', corrupt]);
   const name = readdirSync(join(corrupt, 'state')).find((file) => file.endsWith('.table')) ?? '';

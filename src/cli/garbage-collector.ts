@@ -52,14 +52,14 @@ const pollIntervalMs = 20;
  */
 function limitUncollectedGarbage(budgetBytes: number): void {
   setFlagsFromString('--expose-gc');
-  const collect = runInNewContext('gc') as () => void;
-  const usedBytes = (): number => {
-    const { used_heap_size, external_memory } = getHeapStatistics();
-    return used_heap_size + external_memory;
-  };
-  let minBytes = usedBytes();
+  // Free buffers within the collection, so that the usage that is measured after it is exact.
+  setFlagsFromString('--no-concurrent-array-buffer-sweeping');
+  const collect = runInNewContext('gc') as (options?: { type: 'minor' }) => void;
+  const policy = new CollectionPolicy(budgetBytes, usedBytes, {
+    scavenge: () => collect({ type: 'minor' }),
+    collect: () => collect(),
+  });
   let mayGrow = true;
-  const pressureBytes = Math.max(budgetBytes / 3, budgetBytes - 256 * mebibyte);
   const poll = (): void => {
     afterUnref(pollIntervalMs, poll);
     const young = mayGrow && getHeapSpaceStatistics().find((it) => it.space_name === 'new_space');
@@ -67,12 +67,55 @@ function limitUncollectedGarbage(budgetBytes: number): void {
       setFlagsFromString('--semi-space-growth-factor=1');
       mayGrow = false;
     }
-    const bytes = usedBytes();
-    minBytes = Math.min(minBytes, bytes);
-    // A collection blocks the process, so force one only under memory pressure, and only if it may free a lot.
-    if (bytes - minBytes < budgetBytes / 10 || bytes < pressureBytes) return;
-    collect();
-    minBytes = usedBytes();
+    policy.poll();
   };
   poll();
+}
+
+function usedBytes(): number {
+  const { used_heap_size, external_memory } = getHeapStatistics();
+  return used_heap_size + external_memory;
+}
+
+interface Collector {
+  /** Collects the young generation. */
+  scavenge(): void;
+  /** Collects the whole heap. */
+  collect(): void;
+}
+
+/** Decides when to force a garbage collection, from the growth of the heap and the buffers. */
+export class CollectionPolicy {
+  readonly #budgetBytes: number;
+  readonly #usedBytes: () => number;
+  readonly #collector: Collector;
+  /** The lowest usage since the last collection of any kind, and since the last full one. */
+  #sinceAnyBytes: number;
+  #sinceFullBytes: number;
+
+  constructor(budgetBytes: number, usedBytes: () => number, collector: Collector) {
+    this.#budgetBytes = budgetBytes;
+    this.#usedBytes = usedBytes;
+    this.#collector = collector;
+    this.#sinceAnyBytes = usedBytes();
+    this.#sinceFullBytes = this.#sinceAnyBytes;
+  }
+
+  poll(): void {
+    const budgetBytes = this.#budgetBytes;
+    let bytes = this.#usedBytes();
+    // A collection blocks the process, so force one only under memory pressure, and only if it may free a lot.
+    const pressureBytes = Math.max(budgetBytes / 3, budgetBytes - 256 * mebibyte);
+    // Most buffers die young, and a scavenge frees those in a fraction of the time of a full collection.
+    if (bytes >= pressureBytes && bytes - this.#sinceAnyBytes >= budgetBytes / 32) {
+      this.#collector.scavenge();
+      bytes = this.#sinceAnyBytes = this.#usedBytes();
+    }
+    if (bytes >= pressureBytes && bytes - this.#sinceFullBytes >= budgetBytes / 16) {
+      this.#collector.collect();
+      bytes = this.#sinceAnyBytes = this.#sinceFullBytes = this.#usedBytes();
+    }
+    this.#sinceAnyBytes = Math.min(this.#sinceAnyBytes, bytes);
+    this.#sinceFullBytes = Math.min(this.#sinceFullBytes, bytes);
+  }
 }

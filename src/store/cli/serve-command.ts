@@ -77,7 +77,7 @@ single-member cluster at http://127.0.0.1:2379 with its data in ./raftwright.dat
                                  container or of Node.js's heap). Other limits are derived from it.
                                  In each SIZE, K, M, G and T are powers of 1024: 2G is 2GiB
   --keys-in-memory-bytes SIZE    size of the key-value cache (1/16 of the memory, up to 128MiB)
-  --memtable-bytes SIZE          flush the memtable to an SSTable at this size (1/64, up to 16MiB)
+  --memtable-bytes SIZE          flush the memtable to an SSTable at this size (2MiB to 16MiB)
   --auto-compaction-mode MODE    periodic, revision, or space (compact only when nearly full) (periodic)
   --auto-compaction-retention R  the history to keep: a time, such as 1h, or revisions (0: all)
   --watch-progress-notify-interval D  how often idle watches with progress_notify get the revision (10m)

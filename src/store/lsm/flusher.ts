@@ -94,20 +94,24 @@ export class Flusher {
 
   async #run(): Promise<void> {
     try {
-      for (let oldest = this.#pending.at(-1); oldest !== undefined; oldest = this.#pending.at(-1)) {
-        await this.#flushOne(oldest).finally(() => {
-          this.#flushedBytes = 0;
-        });
-        oldest.onDurable();
-        this.#setPending(this.#pending.slice(0, -1));
-        this.#options.onFlushed();
-      }
+      while (this.#pending.length > 0) await this.#flushOldest();
     } catch (error) {
       this.#setPending(this.#pending.filter(({ memtable }) => memtable !== null));
       throw error;
     } finally {
       this.#running = null;
     }
+  }
+
+  /** A separate function, because the suspended frame of a loop would keep the previous memtable in memory. */
+  async #flushOldest(): Promise<void> {
+    const oldest = this.#pending.at(-1) as Flush;
+    await this.#flushOne(oldest).finally(() => {
+      this.#flushedBytes = 0;
+    });
+    oldest.onDurable();
+    this.#setPending(this.#pending.slice(0, -1));
+    this.#options.onFlushed();
   }
 
   async #flushOne({ memtable, source, position }: Flush): Promise<void> {

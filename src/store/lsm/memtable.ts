@@ -77,7 +77,7 @@ export class Memtable {
 
   /** @param capacity the expected size in bytes. Memory is committed only as the memtable fills */
   constructor(capacity: number) {
-    this.bytes = createArray(capacity + Math.min(capacity, headroomBytes) + 1024);
+    this.bytes = createArray(capacity + Math.min(capacity / 4, headroomBytes) + 1024);
     this.words = new Int32Array(this.bytes.buffer);
     this.words.fill(none, 0, this.#used);
     this.#filter = createFilter(capacity / expectedBytes);

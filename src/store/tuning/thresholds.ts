@@ -211,15 +211,21 @@ export type ThresholdName = Exclude<keyof Thresholds, 'onMode'>;
 const kibibyte = 2 ** 10;
 const mebibyte = 2 ** 20;
 
+/** The resident memory of a busy member without its data: the program, compiled code and the heap. */
+const runtimeBytes = 96 * mebibyte;
+
 /** The defaults for a member that may use this much memory. */
 export function thresholdsFor(budgetBytes: number): Thresholds {
   const part = (divisor: number, maxMebibytes = Number.POSITIVE_INFINITY): number =>
     Math.floor(Math.min(budgetBytes / divisor, maxMebibytes * mebibyte));
+  // Under overload, a member holds about four memtables, and ten times `logBytes`, because the log keeps growing while a
+  // snapshot is saved. These limits are reached together, so they share only what Node.js itself leaves.
+  const writeBufferBytes = Math.floor(Math.max((budgetBytes - runtimeBytes) / 64, 2 * mebibyte));
   return {
     budgetBytes,
-    memtableBytes: part(64, 16),
+    memtableBytes: Math.min(writeBufferBytes, 16 * mebibyte),
     cacheBytes: part(16, 128),
-    logBytes: part(64, 32),
+    logBytes: Math.min(writeBufferBytes, 32 * mebibyte),
     peerBytes: Math.max(part(16, 64), 16 * mebibyte),
     longestRequestBytes: Math.max(part(16, 128), 10 * mebibyte),
     messageOverheadBytes: 512 * kibibyte,

@@ -24,9 +24,10 @@
  * the finger is inserted without a search.
  */
 
+import { keepHiddenClass } from '../../common/keep-hidden-class.ts';
 import { addKey, createFilter, mayContain } from './bloom.ts';
 import { compareBytes, copyBytes } from './bytes.ts';
-import { Cursor, type KeyRange } from './cursor.ts';
+import { Cursor, fullRange, type KeyRange } from './cursor.ts';
 
 // The offsets of a skip list node's fields, in words: the key length, the byte offset of the value, the value length or
 // `deleted`, the oldest node with the same key, and the key. The node's `next` pointers, one per level, are stored
@@ -403,3 +404,5 @@ class MemtableCursor extends Cursor {
     return to !== null && this.#memtable.compare(this.#newest, to) >= 0;
   }
 }
+
+keepHiddenClass(new Memtable(0).cursor(fullRange, 0, false));

@@ -6,6 +6,7 @@
  * once, with its newest value.
  */
 
+import { keepHiddenClass } from '../../common/keep-hidden-class.ts';
 import { compareBytes } from './bytes.ts';
 import { Cursor } from './cursor.ts';
 
@@ -109,3 +110,5 @@ export class MergingCursor extends Cursor {
     return null;
   }
 }
+
+keepHiddenClass(new MergingCursor([], false));

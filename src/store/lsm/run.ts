@@ -2,9 +2,10 @@
  * A cursor over a sorted run: a sequence of tables with disjoint key ranges, such as a level or a single table.
  */
 
+import { keepHiddenClass } from '../../common/keep-hidden-class.ts';
 import type { Block } from './block.ts';
 import { compareKeys, copyBytes, ensureCapacity } from './bytes.ts';
-import { Cursor, type KeyRange } from './cursor.ts';
+import { Cursor, fullRange, type KeyRange } from './cursor.ts';
 import type { Table } from './table.ts';
 
 /** Fetches a block for a cursor, either through the block cache or as part of a sequential scan of the whole table. */
@@ -123,3 +124,5 @@ export function firstEndingFrom(tables: readonly Table[], key: Uint8Array): numb
   }
   return low;
 }
+
+keepHiddenClass(new RunCursor([], fullRange, false, (table, at) => table.reader()(at)));

@@ -5,6 +5,7 @@
  * the event loop. The table is complete and durable after `finish`.
  */
 
+import { keepHiddenClass } from '../../common/keep-hidden-class.ts';
 import { bytesPerSync, type Disk, type DiskFile } from '../../persistence/disk/disk.ts';
 import { crc32c } from '../../persistence/integrity/crc32c.ts';
 import { BlockBuilder } from './block.ts';
@@ -50,6 +51,11 @@ export class TableWriter {
   private constructor(number: number, file: DiskFile) {
     this.number = number;
     this.#file = file;
+  }
+
+  static {
+    // This writer is never used, so it needs no file.
+    keepHiddenClass(new TableWriter(0, {} as DiskFile));
   }
 
   static async create(disk: Disk, number: number): Promise<TableWriter> {

@@ -1,6 +1,7 @@
 /** Reads the primitives of the protobuf wire format. */
 
 import { asBuffer } from '../../../common/as-buffer.ts';
+import { keepHiddenClass } from '../../../common/keep-hidden-class.ts';
 import { bigLeb128At, readLeb128 } from '../../../common/leb128.ts';
 
 /** Thrown when the input is not a valid protobuf message. */
@@ -117,3 +118,5 @@ export class Reader {
     this.at += bytes;
   }
 }
+
+keepHiddenClass(new Reader(Buffer.alloc(0)));

@@ -1,5 +1,6 @@
 /** Writes the primitives of the protobuf wire format into a growable buffer. */
 
+import { keepHiddenClass } from '../../../common/keep-hidden-class.ts';
 import { maxLeb128Bytes, writeBigLeb128, writeLeb128 } from '../../../common/leb128.ts';
 
 const maxSafe = BigInt(Number.MAX_SAFE_INTEGER);
@@ -96,3 +97,5 @@ export class Writer {
     this.#at = end + extraBytes;
   }
 }
+
+keepHiddenClass(new Writer(Buffer.alloc(0)));

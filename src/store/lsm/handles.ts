@@ -1,6 +1,6 @@
 /** The handles that an engine returns: views, loaded keys, and snapshots. The caller must release each of them. */
 
-import type { KeyRange } from './cursor.ts';
+import type { Cursor, KeyRange } from './cursor.ts';
 import type { Position } from './manifest.ts';
 
 /** A key with its new value. Undefined deletes it. */
@@ -28,6 +28,16 @@ export interface View {
     isReverse?: boolean,
     isEnough?: (bytes: number) => boolean,
   ): Entries | Promise<Entries>;
+  /**
+   * Calls `visit` with a cursor at each entry of a range, until it returns false. Nothing is copied.
+   *
+   * @internal
+   */
+  scan(
+    range: KeyRange,
+    isReverse: boolean,
+    visit: (entry: Cursor) => boolean,
+  ): Promise<void> | null;
   /** The number of keys in a range. It reads all of them, but copies nothing. */
   count(range: KeyRange): number | Promise<number>;
   /** Releases the view, so that obsolete files can be deleted. */

@@ -80,19 +80,18 @@ export class StoredView implements View {
       used += length;
       return entries.length < limit && !isEnough?.(length + valueEnd - valueStart);
     };
-    const scanning = limit <= 0 ? null : this.#visit(range, isReverse, add);
+    const scanning = limit <= 0 ? null : this.scan(range, isReverse, add);
     return scanning === null ? entries : scanning.then(() => entries);
   }
 
   count(range: KeyRange): number | Promise<number> {
     checkRange(range);
     let count = 0;
-    const scanning = this.#visit(range, false, () => ++count > 0);
+    const scanning = this.scan(range, false, () => ++count > 0);
     return scanning === null ? count : scanning.then(() => count);
   }
 
-  /** @param visit returns whether to continue */
-  #visit(
+  scan(
     range: KeyRange,
     isReverse: boolean,
     visit: (entry: Cursor) => boolean,

@@ -86,19 +86,14 @@ export function* visitKeyBucket(
   }
   // For uncompacted revisions, iterate over the `changes` map, because it also records deletions and the order of
   // changes within a revision.
-  const puts = new Map<string, SortedPair>();
+  let puts = new Map<string, SortedPair>();
+  let putsRevision = -1;
   const range = { from: sortable(state.compactRevision), to: null };
   for (const scan = new Scan(state.changes, state.thresholds, range); !scan.isAtEnd; ) {
     for (const [at, { key, isDeletion }] of yield* scan.next()) {
       const revision = revisionOf(at);
-      if (revision !== main) puts.clear();
-      for (
-        let pair = yield* pairs.nextUpTo(revision);
-        pair !== null;
-        pair = yield* pairs.nextUpTo(revision)
-      ) {
-        if (pair.revision === revision) puts.set(pair.key, pair);
-      }
+      if (revision !== putsRevision) puts = yield* pairs.putsOf(revision);
+      putsRevision = revision;
       const value = isDeletion
         ? inMemoryValue(keyValue.encode({ key }))
         : (puts.get(key) ?? (yield* overwrittenPair(state, at, key)));
@@ -161,6 +156,16 @@ class SortedPairs {
   constructor(state: HistoryState, sort: ExternalSort) {
     this.#state = state;
     this.#read = sort.reader();
+  }
+
+  /** Skips the pairs before `revision`, and returns those of that revision by key. */
+  *putsOf(revision: number): Steps<Map<string, SortedPair>> {
+    const puts = new Map<string, SortedPair>();
+    for (;;) {
+      const pair = yield* this.nextUpTo(revision);
+      if (pair === null) return puts;
+      if (pair.revision === revision) puts.set(pair.key, pair);
+    }
   }
 
   /** Returns the next key-value pair, or null if there is none at or before `revision`. */

@@ -9,9 +9,11 @@
 import { realLoop } from '../../../replica/event-loop.ts';
 import type { Clock } from '../../../replica/index.ts';
 import { apiError } from '../../api/errors.ts';
-import { snapshotMethod, snapshotResponse } from '../../api/maintenance.ts';
+import { type SnapshotResponse, snapshotMethod, snapshotResponse } from '../../api/maintenance.ts';
+import { acquireBlock } from '../../rpc/block-pool.ts';
 import type { StreamCall } from '../../rpc/grpc/server.ts';
 import { codes, GrpcError } from '../../rpc/grpc/status.ts';
+import { view } from '../../rpc/protobuf/fields.ts';
 import type { Problems } from '../log/problems.ts';
 import { hasCompleteLocalState, incompleteStateMessage } from '../member/local-state.ts';
 import type { Member } from '../member/member.ts';
@@ -27,6 +29,11 @@ export interface SnapshotOptions extends TakeBackupOptions {
   readonly clock: Clock;
   readonly problems: Pick<Problems, 'note'>;
 }
+
+/** Encodes a blob from a buffer, without converting it to a string. */
+const sentResponse = snapshotResponse.with<
+  Omit<SnapshotResponse, 'blob'> & { readonly blob: Uint8Array }
+>({ blob: view(3) });
 
 /** The maximum number of backup requests that may be queued behind the running ones. */
 const maxQueuedBackups = 8;
@@ -105,8 +112,8 @@ class BackupQueue {
       return pause();
     };
     const send: SendBlob = (blob, remainingBytes) => {
-      const fields = { remainingBytes: BigInt(remainingBytes), blob: blob.toString('latin1') };
-      call.send(snapshotResponse.encode({ ...fields, version: storageVersion }));
+      const fields = { remainingBytes: BigInt(remainingBytes), blob, version: storageVersion };
+      call.send(sentResponse.encode(fields, acquireBlock()));
       return call.waitingBytes > maxQueuedBytes ? this.#waitForDrain(call) : null;
     };
     await takeBackup(this.#member, this.#options, send, pauseOrAbort);

@@ -1,11 +1,7 @@
 /** A sorted map in a storage engine. Several maps share the engine, each under its own key prefix. */
 
 import { asBuffer } from '../../../common/as-buffer.ts';
-import type {
-  Entries as StoredEntries,
-  KeyRange as StoredRange,
-  View as StoredView,
-} from '../../lsm/index.ts';
+import type { KeyRange as StoredRange, View as StoredView } from '../../lsm/index.ts';
 import type { Entries, KeyRange, OrderedMap, View } from '../../mvcc/ordered-map.ts';
 import { type RecordFormat, writeLatin1 } from './records.ts';
 import { Scratch } from './scratch.ts';
@@ -76,28 +72,40 @@ export class MapView<Value> implements View<Value> {
   read(
     range: KeyRange,
     limit: number,
-    isReverse?: boolean,
+    isReverse = false,
     maxBytes: number = Number.POSITIVE_INFINITY,
   ): Entries<Value> | Promise<Entries<Value>> {
+    const entries: (readonly [string, Value])[] = [];
+    const [keyBuffer, valueBuffer] = [cachingAsBuffer(), cachingAsBuffer()];
     let remainingBytes = maxBytes;
-    const isEnough = (bytes: number): boolean => {
-      remainingBytes -= bytes;
-      return remainingBytes <= 0;
-    };
-    const decode = (read: StoredEntries): Entries<Value> =>
-      remainingBytes > 0 ? this.#decode(read) : Object.assign(this.#decode(read), { isCut: true });
-    const entries = this.#view.read(this.#map.rangeOf(range), limit, isReverse, isEnough);
-    return entries instanceof Promise ? entries.then(decode) : decode(entries);
+    const scanning =
+      limit <= 0
+        ? null
+        : this.#view.scan(this.#map.rangeOf(range), isReverse, (entry) => {
+            const { keyStart, keyEnd, valueStart, valueEnd } = entry;
+            const key = keyBuffer(entry.key).toString('latin1', keyStart + 1, keyEnd);
+            const value = valueBuffer(entry.value).subarray(valueStart, valueEnd);
+            entries.push([key, this.#map.format.decode(key, value)]);
+            remainingBytes -= keyEnd - keyStart + valueEnd - valueStart;
+            return entries.length < limit && remainingBytes > 0;
+          });
+    const result = (): Entries<Value> =>
+      remainingBytes > 0 ? entries : Object.assign(entries, { isCut: true });
+    return scanning === null ? result() : scanning.then(result);
   }
 
   count(range: KeyRange): number | Promise<number> {
     return this.#view.count(this.#map.rangeOf(range));
   }
+}
 
-  #decode(entries: StoredEntries): Entries<Value> {
-    return entries.map(([bytes, value]) => {
-      const key = asBuffer(bytes).toString('latin1', 1);
-      return [key, this.#map.format.decode(key, value)];
-    });
-  }
+/** Returns an `asBuffer` that reuses its last result. A cursor's arrays rarely change, and creating a view is slow. */
+function cachingAsBuffer(): (bytes: Uint8Array) => Buffer {
+  let last: Uint8Array | null = null;
+  let buffer: Buffer;
+  return (bytes) => {
+    if (bytes !== last) buffer = asBuffer(bytes);
+    last = bytes;
+    return buffer;
+  };
 }

@@ -102,20 +102,23 @@ export class CollectionPolicy {
   }
 
   poll(): void {
-    const budgetBytes = this.#budgetBytes;
-    let bytes = this.#usedBytes();
-    // A collection blocks the process, so force one only under memory pressure, and only if it may free a lot.
-    const pressureBytes = Math.max(budgetBytes / 3, budgetBytes - 256 * mebibyte);
     // Most buffers die young, and a scavenge frees those in a fraction of the time of a full collection.
-    if (bytes >= pressureBytes && bytes - this.#sinceAnyBytes >= budgetBytes / 32) {
+    if (this.#isDue(this.#sinceAnyBytes + this.#budgetBytes / 32)) {
       this.#collector.scavenge();
-      bytes = this.#sinceAnyBytes = this.#usedBytes();
+      this.#sinceAnyBytes = this.#usedBytes();
     }
-    if (bytes >= pressureBytes && bytes - this.#sinceFullBytes >= budgetBytes / 16) {
+    if (this.#isDue(this.#sinceFullBytes + this.#budgetBytes / 16)) {
       this.#collector.collect();
-      bytes = this.#sinceAnyBytes = this.#sinceFullBytes = this.#usedBytes();
+      this.#sinceFullBytes = this.#usedBytes();
     }
+    const bytes = this.#usedBytes();
     this.#sinceAnyBytes = Math.min(this.#sinceAnyBytes, bytes);
     this.#sinceFullBytes = Math.min(this.#sinceFullBytes, bytes);
+  }
+
+  /** A collection blocks the process, so force one only under memory pressure, and only if it may free a lot. */
+  #isDue(limitBytes: number): boolean {
+    const pressureBytes = Math.max(this.#budgetBytes / 3, this.#budgetBytes - 256 * mebibyte);
+    return this.#usedBytes() >= Math.max(limitBytes, pressureBytes);
   }
 }

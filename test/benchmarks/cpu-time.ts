@@ -11,12 +11,16 @@ export const cpuMsOf = (pid: number | undefined): number => cpuMsIn(`/proc/${pid
 export const mainThreadMsOf = (pid: number | undefined): number =>
   cpuMsIn(`/proc/${pid}/task/${pid}/stat`);
 
-function cpuMsIn(path: string): number {
+/** The CPU time of the child processes that this process has waited for. */
+export const childrenCpuMs = (): number => cpuMsIn('/proc/self/stat', 13);
+
+/** @param field the position of the user time after the program's name. The system time follows it */
+function cpuMsIn(path: string, field = 11): number {
   try {
     const stat = readFileSync(path, 'latin1');
     // The second field is the program's name, which may contain spaces and parentheses.
     const fields = stat.slice(stat.lastIndexOf(')') + 2).split(' ');
-    return 10 * (Number(fields[11]) + Number(fields[12]));
+    return 10 * (Number(fields[field]) + Number(fields[field + 1]));
   } catch {
     return Number.NaN;
   }

@@ -30,6 +30,8 @@ function buildFolder(name: string): string {
   return build(name, sources);
 }
 
+export const buildEtcdutl = (): string => build('etcdutl', ['go.etcd.io/etcd/etcdutl/v3']);
+
 export const buildLoad = (): string => buildFolder('load');
 
 /** A program on another Raft library, with the versions of that library and of Go. */

@@ -8,6 +8,7 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import { cpus, totalmem, type } from 'node:os';
 import { availability } from './availability.ts';
 import type { Benchmark } from './benchmark.ts';
+import { bulk } from './bulk.ts';
 import { checker } from './checker.ts';
 import { core } from './core.ts';
 import { engine } from './engine.ts';
@@ -39,6 +40,7 @@ const published: readonly Benchmark[] = [
   sizes,
   library,
   store,
+  bulk,
   overload,
   engine,
 ];

@@ -5,17 +5,16 @@ import { setTimeout } from 'node:timers/promises';
 const periodMs = 500;
 const maxPeriods = 240;
 
-/** Idle members use less CPU time than this in a period, for their heartbeats. */
-const idleCpuMs = periodMs / 4;
-
 /**
  * Resolves after the first idle period, with the CPU time before that period.
  *
+ * @param idleCpuMs idle members use less CPU time than this in a period, for their heartbeats
  * @throws Error when the members stay busy
  */
 export async function settle(
   members: { readonly cpuMs: number },
   wait: (ms: number) => Promise<void> = setTimeout,
+  idleCpuMs: number = periodMs / 4,
 ): Promise<number> {
   for (let period = 0; period < maxPeriods; period++) {
     const { cpuMs } = members;

@@ -30,7 +30,9 @@ export type LoadRequest =
   | OverloadWorkload
   | { readonly name: 'leases'; readonly ms: number }
   | { readonly name: 'fill'; readonly seed: number; readonly keys: number; readonly sizes: Sizes }
-  | { readonly name: 'empty' }
+  | { readonly name: 'backup'; readonly path: string }
+  | { readonly name: 'empty' | 'catch-up' | 'delete-ranges' }
+  | { readonly name: 'list-pages' | 'list-old' | 'count-old' }
   | (StoreWorkload & { readonly ms: number; readonly sizes: Sizes });
 
 export interface Round {

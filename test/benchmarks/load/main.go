@@ -1,4 +1,4 @@
-// Command load puts the workloads of store-workloads.ts and overload.ts on a cluster, with etcd's own client.
+// Command load puts the workloads of store-workloads.ts, overload.ts and bulk.ts on a cluster, with etcd's own client.
 //
 //	load [-tls DIRECTORY] URL...
 //
@@ -26,7 +26,7 @@ const (
 
 // See Order in store-load.ts.
 type order struct {
-	Name                         string
+	Name, Path                   string
 	Seed                         uint64
 	Keys, Clients, PerSecond, Ms int
 	TimeoutMs, Watches           int
@@ -54,6 +54,8 @@ func main() {
 		"config": s.config, "steady": s.update, "update": s.update, "list": s.list,
 		"read": s.read, "register": s.register, "lock": s.lock, "blob": s.blob,
 		"puts": s.putFlood, "lists": s.listFlood, "watches": s.watchFlood, "leases": s.keepLeases,
+		"backup": s.backup, "catch-up": s.catchUp, "delete-ranges": s.deleteRanges,
+		"list-pages": s.listPages, "list-old": s.listOld, "count-old": s.countOld,
 	}
 	for input := json.NewDecoder(os.Stdin); input.More(); {
 		var o order

@@ -121,11 +121,20 @@ export class StoreCluster {
 
   /** The mean resident memory of a member, in bytes. */
   get memoryBytes(): number {
-    const all = this.#children.map(({ pid }) => {
-      const status = readFileSync(`/proc/${pid}/status`, 'latin1');
-      return 1024 * Number(/^VmRSS:\s*(\d+)/m.exec(status)?.[1]);
-    });
+    const all = this.#memoryBytesOf('VmRSS');
     return sum(all) / all.length;
+  }
+
+  /** The highest resident memory that each member has reached, in bytes. */
+  get peakMemoryBytes(): readonly number[] {
+    return this.#memoryBytesOf('VmHWM');
+  }
+
+  #memoryBytesOf(field: string): readonly number[] {
+    return this.#children.map(({ pid }) => {
+      const status = readFileSync(`/proc/${pid}/status`, 'latin1');
+      return 1024 * Number(new RegExp(`^${field}:\\s*(\\d+)`, 'm').exec(status)?.[1]);
+    });
   }
 
   /** The mean disk space of a member's directory, or of some paths in it, in bytes. */

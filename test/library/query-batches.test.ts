@@ -31,14 +31,14 @@ function startBatches() {
     },
   });
   /** Returns the number of queries that each request to the replica has answered. */
-  async function send(count: number, queryMs: number): Promise<number[]> {
+  async function send(count: number, queryMs: number, gapMs = 0): Promise<number[]> {
     const results = new Set<unknown>();
     for (let at = 0; at < count; at++) {
       const request = { query: queryMs, failure: null };
       batches.add(
         { request, done: (outcome) => results.add(outcome.kind === 'done' && outcome.result) },
         { timeoutMs: 1000, limitMs: 1000 },
-        0,
+        at * gapMs,
       );
     }
     await clock.advance(1);
@@ -57,6 +57,12 @@ test('quick queries share a request, slow ones go alone, and batching resumes af
   assert.deepEqual(await send(3, 1), [1, 1, 1]);
   await send(1, 0);
   assert.deepEqual(await send(1500, 0), [1024, 476]);
+});
+
+test('queries that a busy caller submits milliseconds apart do not share a deadline', async () => {
+  const send = startBatches();
+  await send(1, 0);
+  assert.deepEqual(await send(4, 0, 0.4), [3, 1]);
 });
 
 /** A cluster whose leader has answered a query, so that it batches the next ones. */

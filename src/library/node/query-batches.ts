@@ -34,7 +34,7 @@ export interface QueryBatchesOptions<Query> {
 
 export class QueryBatches<Query> {
   readonly #options: QueryBatchesOptions<Query>;
-  /** The queries that have not been submitted yet. They share their limits. */
+  /** The queries that have not been submitted yet. They share their deadline. */
   #next: { queries: BatchedQuery<Query>[]; limits: TimeLimits; startMs: number } | null = null;
   #batchSize = 1;
   /** The number of pending queries that the replica does not count, because it counts a batch as one request. */
@@ -45,14 +45,20 @@ export class QueryBatches<Query> {
   }
 
   add(query: BatchedQuery<Query>, limits: TimeLimits, startMs: number): void {
-    const shared = this.#next?.limits;
-    if (shared?.timeoutMs !== limits.timeoutMs || shared.limitMs !== limits.limitMs) this.flush();
+    if (!this.#hasSameDeadline(limits, startMs)) this.flush();
     if (this.#next === null) {
       this.#next = { queries: [], limits, startMs };
       this.#options.clock.defer(this.flush);
     }
     this.#next.queries.push(query);
     this.uncounted++;
+  }
+
+  /** Whether a query's deadline equals that of the next batch, within the resolution of timers. */
+  #hasSameDeadline({ timeoutMs, limitMs }: TimeLimits, startMs: number): boolean {
+    const next = this.#next;
+    if (next === null || startMs - next.startMs > 1) return false;
+    return timeoutMs === next.limits.timeoutMs && limitMs === next.limits.limitMs;
   }
 
   /** Submits the waiting queries now. */

@@ -1,6 +1,6 @@
-# `make run` and `make test` need Node.js 20.19+ or 22.3+, git and make. npm brings the compiler and the linter.
-# `make integration`, `make newest` and `make deep` also need Go, and the programs that `make tools` installs. `make bench` needs Go, and Maelstrom for one section.
-# `make laptop`, `make newest` and `make deep` need micromamba, which installs programs into .tools.
+# `make run` and `make test` need Node.js 26 or newer, git and make. npm brings the compiler and the linter.
+# `make integration` and `make deep` also need Go, and the programs that `make tools` installs. `make bench` needs Go, and Maelstrom for one section.
+# `make laptop` and `make deep` need micromamba, which installs programs into .tools.
 
 # npm keeps its downloads and logs in the clone.
 export npm_config_cache ?= $(CURDIR)/.npm
@@ -14,14 +14,8 @@ API_TOOLS := test/docs/api-reference/node_modules/.package-lock.json
 JS_TOOLS := test/system/tools/node_modules/.package-lock.json
 ETCD_TOOLS := test/support/etcd/bin/.built
 DEEP_TOOLS := test/support/etcd/bin/.others-built .tools/kubernetes/.installed .tools/windows/.installed
-NEWEST_NODE := 26
-ON_NEWEST := PATH="$(CURDIR)/.tools/node-$(NEWEST_NODE)/only:$$PATH" node
-# The integration tests of what Node.js does itself: sockets, HTTP and TLS.
-NETWORK_TESTS := store/rpc search/fuzz/http search/fuzz/transport store/server/http store/server/net store/server/tls \
-  store/server/cluster/unix-sockets store/server/cluster/link-problems \
-  store/client/client store/client/failures store/client/tls store/x509
 
-.PHONY: help run play maelstrom test tools unit integration laptop newest fuzz check build format scenarios rules guide api metrics theatre soak deep explore exploration museum course-comparison course-mutants bench profile bench-storage torture clean
+.PHONY: help run play maelstrom test tools unit integration laptop fuzz check build format scenarios rules guide api metrics theatre soak deep explore exploration museum course-comparison course-mutants bench profile bench-storage torture clean
 
 .DEFAULT_GOAL := help
 
@@ -65,13 +59,8 @@ integration: build $(API_TOOLS) $(JS_TOOLS) $(ETCD_TOOLS) ## the slower tests, a
 	@sh test/support/tools.sh check
 	node dist/test/run.js integration $(ONLY)
 
-laptop: node_modules/.package-lock.json .tools/node-$(NEWEST_NODE)/.installed ## `make run` and the quick tests on the newest Node.js, without root and /proc, as on a Mac; ONLY=maelstrom
-	sh test/support/laptop/run.sh .tools/node-$(NEWEST_NODE) make $(if $(ONLY),ONLY='$(ONLY)',run) unit
-
-newest: build $(ETCD_TOOLS) laptop ## `make laptop`, and the network tests on the newest Node.js, in six minutes
-	@sh test/support/tools.sh check
-	@$(ON_NEWEST) --version
-	$(ON_NEWEST) dist/test/run.js integration $(NETWORK_TESTS)
+laptop: node_modules/.package-lock.json .tools/node/.installed ## `make run` and the quick tests without root and /proc, as on a Mac; ONLY=maelstrom
+	sh test/support/laptop/run.sh .tools/node make $(if $(ONLY),ONLY='$(ONLY)',run) unit
 
 deep: build api $(JS_TOOLS) $(ETCD_TOOLS) $(DEEP_TOOLS) ## all tests, with more inputs, full model checking, Kubernetes and Wine, in about four hours; PART=store or ONLY=store/lsm
 	@sh test/support/tools.sh check deep
@@ -157,10 +146,8 @@ $(JS_TOOLS): test/system/tools/package.json test/system/tools/package-lock.json
 	cd test/system/tools && npm ci --no-audit --no-fund --ignore-scripts
 	@touch $@
 
-.tools/node-%/.installed:
-	sh test/support/conda.sh $(@D) nodejs=$*
-	@# Its bin has other programs too, such as openssl.
-	@mkdir $(@D)/only && ln -s ../bin/node $(@D)/only
+.tools/node/.installed:
+	sh test/support/conda.sh $(@D) nodejs=26
 	@touch $@
 
 .tools/kubernetes/.installed:
@@ -168,7 +155,7 @@ $(JS_TOOLS): test/system/tools/package.json test/system/tools/package-lock.json
 	@touch $@
 
 .tools/windows/.installed:
-	sh test/support/conda.sh $(@D) --platform win-64 nodejs=22 python=3.12
+	sh test/support/conda.sh $(@D) --platform win-64 nodejs=26 python=3.15
 	@touch $@
 
 dist/.built: node_modules/.package-lock.json $(wildcard scripts/*js) tsconfig.json $(SOURCES)
@@ -183,7 +170,7 @@ dist/examples/.built: dist/.built scripts/tsconfig.examples.json
 
 .PHONY: check-node
 check-node:
-	@command -v node > /dev/null || { echo 'raftwright needs Node.js 20.19+ or 22.3+, but found no node in PATH' >&2; exit 254; }
+	@command -v node > /dev/null || { echo 'raftwright needs Node.js 26 or newer, but found no node in PATH' >&2; exit 254; }
 	@node scripts/check-node.cjs
 
 node_modules/.package-lock.json: package.json package-lock.json | check-node

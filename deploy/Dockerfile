@@ -1,15 +1,18 @@
 # A member of the store. In the root of a clone or of the npm package:
 #   docker build -f deploy/Dockerfile -t raftwright .
-FROM node:22-bookworm-slim AS build
+FROM node:26-bookworm-slim AS build
 WORKDIR /build
 COPY . .
 # The npm package is built already, and has no scripts/bundle.js.
 RUN if [ -f scripts/bundle.js ]; then rm -rf dist && npm ci --ignore-scripts --no-audit --no-fund && npm run build; fi
 # Mozilla's CA certificates, as bundled with Node.js. Debian's slim image has none.
 RUN node --print "tls.rootCertificates.join('\n')" > ca-certificates.crt
+# Nor does it have this library, which Node.js needs.
+RUN cp "$(ldd "$(command -v node)" | awk '/libatomic/ { print $3 }')" libatomic.so.1
 
 FROM debian:bookworm-slim
 COPY --from=build /usr/local/bin/node /usr/local/bin/node
+COPY --from=build /build/libatomic.so.1 /usr/lib/
 COPY --from=build /build/ca-certificates.crt /etc/ssl/certs/
 WORKDIR /opt/raftwright
 COPY --from=build /build/package.json /build/LICENSE ./

@@ -8,7 +8,7 @@ export const manifest = JSON.parse(readFileSync('package.json', 'utf8'));
 
 export const programs = 'dist/programs';
 
-export const forNode = { bundle: true, platform: 'node', target: 'node20.19', logLevel: 'warning' };
+export const forNode = { bundle: true, platform: 'node', target: 'node26', logLevel: 'warning' };
 
 /** Writes the version into the programs, so that they do not need package.json. */
 export function withVersion(text, path) {

@@ -19,7 +19,7 @@ jobs:
     # `make tools` installs Debian packages as root. The tests create namespaces and TUN devices and use strace, which
     # needs --privileged. --init reaps the processes that they kill.
     container:
-      image: node:20-bookworm
+      image: node:26-bookworm
       options: --privileged --init
     steps:
       - uses: actions/checkout@v5

@@ -12,7 +12,7 @@ export async function deltaDebug<Item>(
   attempt: (kept: Item[]) => Promise<boolean>,
 ): Promise<void> {
   for (let size = Math.ceil(items().length / 2); size >= 1; size >>= 1) {
-    for (let from = 0; from < items().length; ) {
+    for (let from = 0; from < items().length;) {
       const kept = items().filter((_, at) => at < from || at >= from + size);
       if (!(await attempt(kept))) from += size;
     }

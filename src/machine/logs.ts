@@ -84,7 +84,7 @@ export class LogsMachine implements StateMachine<LogsCommand, LogsQuery, LogsRes
     const polled = from.map(([key, first]) => ({ key, first, messages: [] as Json[] }));
     let [count, length] = [0, 0];
     // Exhausted logs are dropped, so that they are not searched again for each message.
-    for (let open = polled; open.length > 0; ) {
+    for (let open = polled; open.length > 0;) {
       const more: typeof open = [];
       for (const log of open) {
         const { key, first, messages } = log;

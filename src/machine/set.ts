@@ -17,8 +17,7 @@ export interface ReadSet {
 
 /** The result of a set operation. `add` does not return the elements, because cached command results must be small. */
 export type SetResult =
-  | { readonly kind: 'added' }
-  | { readonly kind: 'elements'; readonly elements: readonly Json[] };
+  { readonly kind: 'added' } | { readonly kind: 'elements'; readonly elements: readonly Json[] };
 
 /** A set that only grows. Its elements are any JSON, in the order in which they were added. */
 export class SetMachine implements StateMachine<AddElement, ReadSet, SetResult, readonly Json[]> {

@@ -6,7 +6,7 @@
  */
 
 import { fstatSync } from 'node:fs';
-import { type ConnectOpts, Socket, type SocketConstructorOpts } from 'node:net';
+import { Socket } from 'node:net';
 import type { Readable } from 'node:stream';
 
 const stdinFd = 0;
@@ -50,11 +50,5 @@ function readPipe(fd: number, onChunk: (chunk: Buffer, length?: number) => void)
     onChunk(buffer, bytes);
     return true;
   };
-  const options: SocketConstructorOpts & ConnectOpts = {
-    fd,
-    readable: true,
-    writable: false,
-    onread: { buffer, callback },
-  };
-  return new Socket(options);
+  return new Socket({ fd, readable: true, writable: false, onread: { buffer, callback } });
 }

@@ -58,10 +58,7 @@ export interface ForwardResponse<Result> {
 
 /** Every message between replicas: Raft messages, and forwarded client commands. */
 export type PeerMessage<Command, Result> =
-  | Message<Command>
-  | ForwardRequest<Command>
-  | ForwardQuestion
-  | ForwardResponse<Result>;
+  Message<Command> | ForwardRequest<Command> | ForwardQuestion | ForwardResponse<Result>;
 
 /** Statistics of the network link to one peer. */
 export interface LinkMeasures {

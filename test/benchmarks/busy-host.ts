@@ -74,7 +74,7 @@ async function measure(placement: string, workload: string, poolSize: number, se
   for (const child of children) child.send('go');
   const client = connect({ endpoints: members.map(({ endpoint }) => endpoint) });
   const waitsMs: number[] = [];
-  for (const untilMs = performance.now() + 1000 * seconds; performance.now() < untilMs; ) {
+  for (const untilMs = performance.now() + 1000 * seconds; performance.now() < untilMs;) {
     const startMs = performance.now();
     await client.put('key', 'value').catch(() => {});
     waitsMs.push(performance.now() - startMs);

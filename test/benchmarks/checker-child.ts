@@ -35,7 +35,7 @@ process.once('message', (task: Task) => {
     if (lines !== undefined) checked.push(check(lines, task));
   }
   const result: TaskResult = { checked, residentMiB: residentMiB() };
-  process.send?.(result, () => process.disconnect());
+  process.send?.(result, () => process.disconnect?.());
 });
 
 function check(lines: readonly string[], { by, limitMs }: Task): HistoryResult {

@@ -111,4 +111,4 @@ const found =
     ? allocationsOf(replicate, window)
     : rateOf(replicate, window, measuredCpuMs);
 if (process.send === undefined) process.stdout.write(`${JSON.stringify(found)}\n`);
-else process.send(found, () => process.disconnect());
+else process.send(found, () => process.disconnect?.());

@@ -106,7 +106,7 @@ export class CounterCluster {
   }
 
   async leader(): Promise<CounterNode> {
-    for (const endMs = performance.now() + electionTimeoutMs; performance.now() < endMs; ) {
+    for (const endMs = performance.now() + electionTimeoutMs; performance.now() < endMs;) {
       for (const node of this.#nodes) if ((await node.status()).isLeader) return node;
       await sleep(5);
     }

@@ -1,6 +1,6 @@
 /** A gRPC echo server, run as a child process. It sends its port to the parent. */
 
-import { createServer as createHttp2Server } from 'node:http2';
+import { createServer as createHttp2Server, type ServerHttp2Stream } from 'node:http2';
 import { type AddressInfo, createServer, type Server } from 'node:net';
 import { isGrpc, type Method, serveCall } from '../../src/store/rpc/grpc/server.ts';
 import { Connection } from '../../src/store/rpc/http2/connection.ts';
@@ -22,7 +22,7 @@ function createRaftwrightServer(): Server {
 /** The same echo server on `node:http2`. It echoes the gRPC length prefix without parsing it. */
 function createNodeServer(): Server {
   const server = createHttp2Server();
-  server.on('stream', (stream) => {
+  server.on('stream', (stream: ServerHttp2Stream) => {
     const parts: Buffer[] = [];
     stream.on('data', (part: Buffer) => parts.push(part));
     stream.on('end', () => {

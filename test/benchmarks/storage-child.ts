@@ -143,4 +143,4 @@ async function restart(path: string): Promise<RestartResults> {
 const [part, path = ''] = process.argv.slice(2);
 const results = part === 'history' ? await history(path) : await restart(path);
 process.send?.(results);
-process.disconnect();
+process.disconnect?.();

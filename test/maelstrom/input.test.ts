@@ -49,7 +49,7 @@ test('a node reads all lines from a pipe, even those that span read buffers', as
   const child = spawn(process.execPath, command, { stdio: ['pipe', 'pipe', 'inherit'] });
   const ended = once(child, 'close');
   const outputLines = createInterface(child.stdout)[Symbol.asyncIterator]();
-  const next = async (): Promise<Reply> => JSON.parse((await outputLines.next()).value).body;
+  const next = async (): Promise<Reply> => JSON.parse(`${(await outputLines.next()).value}`).body;
   child.stdin.write(init);
   assert.equal((await next()).type, 'init_ok');
   child.stdin.write(lines);

@@ -20,7 +20,7 @@ test('LineReader returns the same lines however the stream is split into chunks'
   const random = createRandom(1);
   for (let run = 0; run < 200; run++) {
     const chunks: Buffer[] = [];
-    for (let at = 0; at < whole.length; ) {
+    for (let at = 0; at < whole.length;) {
       const end = at + nextInteger(random, 1, 6);
       chunks.push(whole.subarray(at, end));
       at = end;

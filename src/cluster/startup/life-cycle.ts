@@ -104,7 +104,7 @@ export class LifeCycle {
 
   /** Runs the node, restarting it after recoverable failures, until it stops. Rejects if it cannot start or recover. */
   async run(): Promise<void> {
-    for (let step: LifeCycleStep = start; step.kind !== 'stop' && !this.isStopped; ) {
+    for (let step: LifeCycleStep = start; step.kind !== 'stop' && !this.isStopped;) {
       const { kind }: LifeCycleStep = step;
       step = await this.#runStep(step).catch((error: unknown) => this.#stepAfter(error, kind));
     }

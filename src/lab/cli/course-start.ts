@@ -8,7 +8,6 @@ import { print } from '../../cli/print.ts';
 import { messageOf } from '../../common/message-of.ts';
 import { shellQuote } from '../../common/shell-quote.ts';
 import { cliCommand, pagePath } from '../teach/course/files.ts';
-import { compilerInstructionsFor } from '../teach/course/launch.ts';
 import { copySkeleton, type Skeleton, skeletons } from '../teach/course/skeletons.ts';
 
 export function startCourse(args: readonly string[]): number {
@@ -25,12 +24,10 @@ export function startCourse(args: readonly string[]): number {
   copy(skeleton, directory);
   const studentFile = join(directory, skeleton.nodeFile);
   const task = pagePath('course/01-a-single-node.md');
-  const preparation = compilerInstructionsFor(studentFile);
   const paragraphs = [
     `Write your Raft in ${studentFile}. ${skeleton.wireFile} in the same directory handles input and output, and passes stage 0.`,
     taskOf(task),
     `This task:     ${task}\nThe messages:  ${pagePath('course/wire.md')}\nThe course:    ${pagePath('course/README.md')}`,
-    ...(preparation === null ? [] : [preparation]),
     `Check your program with: ${cliCommand()} course check ${shellQuote(studentFile)}`,
   ];
   print(paragraphs.join('\n\n'));

@@ -4,10 +4,7 @@ import { existsSync } from 'node:fs';
 import { UsageError } from '../../cli/exit-status.ts';
 
 export type RigCommand =
-  | 'simulate --identity'
-  | 'simulate --library'
-  | 'simulate --store'
-  | 'test -w store';
+  'simulate --identity' | 'simulate --library' | 'simulate --store' | 'test -w store';
 
 /** The exports of test/rigs/index.ts. */
 interface Rigs {

@@ -81,7 +81,7 @@ async function* readChunks(file: InputFile, from: number, to: number): AsyncIter
 
 async function read(file: InputFile, position: number, bytes: number): Promise<Buffer> {
   const data = Buffer.allocUnsafe(bytes);
-  for (let done = 0; done < bytes; ) {
+  for (let done = 0; done < bytes;) {
     const { bytesRead } = await file
       .read(data, done, bytes - done, position + done)
       .catch(throwReadError);

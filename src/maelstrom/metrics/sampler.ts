@@ -200,10 +200,10 @@ function memoryInUse(): Pick<NodeSample, 'residentBytes' | 'heapBytes'> {
 /** Returns the index range of each recent term in the log. Terms never decrease, which allows a binary search. */
 function termRunsOf({ entries, baseIndex }: RaftView['log']): TermRun[] {
   const runs: TermRun[] = [];
-  for (let end = entries.length; end > 0 && runs.length < maxTerms; ) {
+  for (let end = entries.length; end > 0 && runs.length < maxTerms;) {
     const term = entries[end - 1]?.term ?? 0;
     let start = 0;
-    for (let high = end - 1; start < high; ) {
+    for (let high = end - 1; start < high;) {
       const middle = (start + high) >>> 1;
       if (entries[middle]?.term === term) high = middle;
       else start = middle + 1;

@@ -20,7 +20,7 @@ export function* ancestors(): Iterable<Ancestor> {
   const describe = hasProc() ? fromProc : fromPs;
   const input = inputPipeOf(process.pid);
   try {
-    for (let pid = process.ppid; pid > 0; ) {
+    for (let pid = process.ppid; pid > 0;) {
       const [parentPid, command] = describe(pid);
       const sharesInput = input !== null && inputPipeOf(pid) === input;
       yield { pid, command: command.trim(), sharesInput };

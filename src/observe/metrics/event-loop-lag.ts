@@ -1,10 +1,10 @@
-import { type IntervalHistogram, monitorEventLoopDelay, performance } from 'node:perf_hooks';
+import { type ELDHistogram, monitorEventLoopDelay, performance } from 'node:perf_hooks';
 import type { Registry } from './registry.ts';
 
 /** The sampling interval of `monitorEventLoopDelay`, in milliseconds. */
 const resolutionMs = 10;
 
-type Read = (intervals: IntervalHistogram) => number;
+type Read = (intervals: ELDHistogram) => number;
 
 /** Converts a measured timer interval in nanoseconds to the lag in seconds, by subtracting the expected interval. */
 const lag = (intervalNs: number): number => Math.max(0, intervalNs / 1e9 - resolutionMs / 1e3);

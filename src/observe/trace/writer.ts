@@ -33,7 +33,7 @@ export class FileSink implements LineSink {
 /** Writes the whole string synchronously, continuing after short writes. */
 export function writeAll(file: number, text: string): void {
   const bytes = Buffer.from(text);
-  for (let at = 0; at < bytes.length; ) at += writeSync(file, bytes, at);
+  for (let at = 0; at < bytes.length;) at += writeSync(file, bytes, at);
 }
 
 /** Buffered lines are written once they reach this many characters. */

@@ -378,7 +378,7 @@ async function closeAll(fds: readonly number[]): Promise<void> {
 
 /** Writes all of `data` synchronously, continuing after short writes. */
 export function writeAllSync(fd: number, data: Uint8Array, position: number): void {
-  for (let written = 0; written < data.length; ) {
+  for (let written = 0; written < data.length;) {
     const maxBytes = Math.min(data.length - written, maxOperationBytes);
     const count = fs.writeSync(fd, data, written, maxBytes, position + written);
     if (count === 0) throw zeroWriteError();

@@ -27,7 +27,7 @@ export function hasBytesAt(path: string, position: number, expected: Uint8Array)
 const readBuffer = new Uint8Array(256);
 
 function matchesAt(file: number, position: number, expected: Uint8Array): boolean {
-  for (let done = 0; done < expected.length; ) {
+  for (let done = 0; done < expected.length;) {
     const maxBytes = Math.min(readBuffer.length, expected.length - done);
     const count = readSync(file, readBuffer, 0, maxBytes, position + done);
     if (count === 0) return false;

@@ -79,7 +79,7 @@ interface FoundRecord {
 }
 
 function* recordsIn(bytes: Buffer, start: number, seed: number): Generator<FoundRecord> {
-  for (let offset = start; offset < bytes.length; ) {
+  for (let offset = start; offset < bytes.length;) {
     const header = readHeader(bytes, offset, seed);
     if (header === null || !isBodyIntact(bytes, offset, header)) {
       offset++;

@@ -57,7 +57,7 @@ export class SnapshotWriter {
   }
 
   #addChecksums(data: Uint8Array): void {
-    for (let at = 0; at < data.length; ) {
+    for (let at = 0; at < data.length;) {
       const inBlock = (this.#bytes + at) % blockBytes;
       const end = Math.min(data.length, at + blockBytes - inBlock);
       const before = inBlock === 0 ? 0 : (this.#checksums.pop() ?? 0);

@@ -42,7 +42,7 @@ export class ChangingReader implements BoltContents {
   }
 
   *placedEntries(bucket: string, after = ''): Iterable<EntryWithOffset> {
-    for (let last: string | undefined = after; last !== undefined; ) {
+    for (let last: string | undefined = after; last !== undefined;) {
       const from: string = last;
       const entries = this.#betweenCommits((reader, attempt) =>
         takeBatch(reader.placedEntries(bucket, from), 2 ** -attempt),

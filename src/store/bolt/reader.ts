@@ -129,7 +129,7 @@ export class BoltReader {
    * so the bucket cannot be read after this call.
    */
   lastKey(bucket: string): string | null {
-    for (let page = this.#rootOf(bucket); page !== null; ) {
+    for (let page = this.#rootOf(bucket); page !== null;) {
       const last: Element | undefined = [...elementsOf(page)].at(-1);
       if (last === undefined || page.kind === pageKinds.leaf) return last?.key ?? null;
       page = this.#page(last.page);
@@ -150,7 +150,7 @@ export class BoltReader {
   *#walk(root: Page, after = ''): Iterable<Element> {
     const stack: Iterator<Element>[] = [];
     let previous = '';
-    for (let page: Page | null = root; page !== null; ) {
+    for (let page: Page | null = root; page !== null;) {
       let next: Page | null = null;
       if (page.kind === pageKinds.branch) {
         const children = [...elementsOf(page)];

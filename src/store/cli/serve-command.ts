@@ -1,6 +1,5 @@
 /** `raftwright serve`: runs a member of the store, or several in one terminal. */
 
-import { enableEarlyOptimization } from '../../cli/early-optimization.ts';
 import { exitStatus, UsageError } from '../../cli/exit-status.ts';
 import { applyMemoryBudget } from '../../cli/garbage-collector.ts';
 import { exitBySignal } from '../../cli/pid-one.ts';
@@ -149,7 +148,6 @@ async function run(flags: MemberFlags, rawFlags: RawFlags, output: LogOutput): P
   });
   watchLogOutput(member, output);
   // Enable early JIT optimization only after startup, because most startup code runs just once.
-  void member.ready.then(enableEarlyOptimization);
   void member.ready.then(() => notifySystemd(member.problems, log));
   for (const signal of ['SIGTERM', 'SIGINT'] as const) {
     process.once(signal, () => {

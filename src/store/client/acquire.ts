@@ -1,6 +1,6 @@
 /** Acquires a lock or wins an election under a dedicated lease, and revokes the lease on failure. */
 
-import { onAbort, withAnySignal } from '../../common/on-abort.ts';
+import { onAbort } from '../../common/on-abort.ts';
 import { after } from '../../common/timers.ts';
 import { type Fields, keyOf, type Signature, signalOf } from './arguments.ts';
 import { grantHold, type Hold, releaseTimeoutMs, secondsOf } from './lease.ts';
@@ -75,10 +75,8 @@ async function acquireWithLease(
   const { channel, name, ttlSeconds } = request;
   const hold = await grantHold(channel, ttlSeconds, name);
   try {
-    const signals = request.signal ? [hold.signal, request.signal] : [hold.signal];
-    const fencingToken = await withAnySignal(signals, (signal) =>
-      takeOwnership({ ...request, hold, signal }),
-    );
+    const signal = AbortSignal.any(request.signal ? [hold.signal, request.signal] : [hold.signal]);
+    const fencingToken = await takeOwnership({ ...request, hold, signal });
     hold.signal.throwIfAborted();
     return Object.assign(hold, { fencingToken });
   } catch (error) {

@@ -1,7 +1,6 @@
 /** Implements `whileLeading`: campaigns in an election, runs a callback while leading, and then campaigns again. */
 
 import { once } from 'node:events';
-import { withAnySignal } from '../../common/on-abort.ts';
 import { isApiError } from '../api/errors.ts';
 import { codes } from '../rpc/grpc/status.ts';
 import type { HoldOptions } from './acquire.ts';
@@ -56,15 +55,14 @@ export const defaultErrorHandler =
       error instanceof StoreError ? error.message : error,
     );
 
-export function whileLeading(loop: ElectionLoop): Promise<void> {
-  return withAnySignal(loop.stopSignals, async (stopped) => {
-    while (!stopped.aborted) {
-      const failure = await leadOnce(loop, stopped);
-      if (failure === null) continue;
-      await loop.onError(failure.error);
-      await sleepWithJitter(backoffMs, stopped);
-    }
-  });
+export async function whileLeading(loop: ElectionLoop): Promise<void> {
+  const stopped = AbortSignal.any([...loop.stopSignals]);
+  while (!stopped.aborted) {
+    const failure = await leadOnce(loop, stopped);
+    if (failure === null) continue;
+    await loop.onError(failure.error);
+    await sleepWithJitter(backoffMs, stopped);
+  }
 }
 
 /**
@@ -83,18 +81,17 @@ async function leadOnce(
     if (error instanceof StoreError && isRetryable(error)) return { error };
     throw error;
   }
-  return withAnySignal([stopped, leadership.signal], async (signal) => {
-    try {
-      if (!signal.aborted) await work(signal, leadership);
-      // Remain the leader after `work` returns, because it may have started background tasks that run until the abort.
-      if (!signal.aborted) await once(signal, 'abort');
-      return null;
-    } catch (error) {
-      return signal.aborted && isCausedByAbort(signal, error) ? null : { error };
-    } finally {
-      await leadership.release();
-    }
-  });
+  const signal = AbortSignal.any([stopped, leadership.signal]);
+  try {
+    if (!signal.aborted) await work(signal, leadership);
+    // Remain the leader after `work` returns, because it may have started background tasks that run until the abort.
+    if (!signal.aborted) await once(signal, 'abort');
+    return null;
+  } catch (error) {
+    return signal.aborted && isCausedByAbort(signal, error) ? null : { error };
+  } finally {
+    await leadership.release();
+  }
 }
 
 /** Whether an error from the `work` callback is merely a consequence of aborting its signal. */

@@ -15,9 +15,7 @@ import {
 
 /** A single key, all keys with a prefix, or the range from `from` (inclusive) to `to` (exclusive). */
 export type Keys =
-  | string
-  | { readonly prefix: string }
-  | { readonly from: string; readonly to?: string };
+  string | { readonly prefix: string } | { readonly from: string; readonly to?: string };
 
 /** A key or key range in the form that etcd's API uses. Both fields are byte strings. */
 export interface Span {

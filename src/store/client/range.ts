@@ -41,7 +41,7 @@ export async function* pagesOf(
   read: (request: Pick<RangeRequest, 'key' | 'rangeEnd' | 'limit'>) => Promise<RangeResponse>,
 ): AsyncGenerator<readonly KeyValue[], void> {
   let limit = Math.min(expectedEntries, pageEntries.first);
-  for (let from = key; ; ) {
+  for (let from = key; ;) {
     const startMs = monotonicMs();
     const { kvs, more } = await read({ key: from, rangeEnd, limit });
     const isQuick = monotonicMs() - startMs < timeoutMs / 4;

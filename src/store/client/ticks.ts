@@ -54,7 +54,7 @@ export async function claimTick(channel: Channel, name: string, tick: Date): Pro
   const key = `${name}:last-tick`;
   // The UUID identifies this call's write, so that it can be retried safely after a lost response.
   const value = `${tick.toISOString()} ${randomUUID()}`;
-  for (let modRevision = 0; ; ) {
+  for (let modRevision = 0; ;) {
     const request = txnRequest.encode({
       compare: [compare.create({ key, target: compareTargets.modRevision, modRevision })],
       success: [requestOp.create({ requestPut: putRequest.create({ key, value }) })],

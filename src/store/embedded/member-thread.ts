@@ -145,8 +145,8 @@ function workerScriptPath(): string {
   }
 }
 
-function threadError(cause: NodeJS.ErrnoException): Error {
-  return cause.code?.endsWith('MODULE_NOT_FOUND')
+function threadError(cause: unknown): Error {
+  return systemCodeOf(cause)?.endsWith('MODULE_NOT_FOUND')
     ? codedError('BUNDLED', `${bundledMessage} (${messageOf(cause)})`, { cause })
     : codedError(systemCodeOf(cause) ?? 'FAILED', messageOf(cause), { cause });
 }

@@ -41,7 +41,7 @@ export function copyBytes(
   if (end - start >= longBytes) {
     return to.set(end - start === from.length ? from : from.subarray(start, end), at);
   }
-  for (let source = start, target = at; source < end; ) to[target++] = from[source++] as number;
+  for (let source = start, target = at; source < end;) to[target++] = from[source++] as number;
 }
 
 /** The length of the common prefix of two byte strings. */

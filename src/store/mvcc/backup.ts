@@ -15,7 +15,7 @@ export function* visitVersions(
   { live, old, compactRevision, thresholds }: HistoryState,
   take: (kv: Version) => Steps<void>,
 ): Steps<void> {
-  for (const scan = new Scan(live, thresholds); !scan.isAtEnd; ) {
+  for (const scan = new Scan(live, thresholds); !scan.isAtEnd;) {
     for (const [, kv] of yield* scan.next()) yield* take(kv);
   }
   /**
@@ -27,7 +27,7 @@ export function* visitVersions(
     if (next !== undefined && next.modRevision > compactRevision) yield* take(kv);
   }
   let early: Version | null = null;
-  for (const scan = new Scan(old, thresholds); !scan.isAtEnd; ) {
+  for (const scan = new Scan(old, thresholds); !scan.isAtEnd;) {
     for (const [, kv] of yield* scan.next()) {
       if (early !== null) yield* takeEarly(early, kv);
       early = null;

@@ -25,7 +25,7 @@ export function* copyBytesIn(
   maxBytes: number = Number.POSITIVE_INFINITY,
 ): Steps<number> {
   let bytes = 0;
-  for (const scan = new Scan(live, thresholds, range); !scan.isAtEnd && bytes <= maxBytes; ) {
+  for (const scan = new Scan(live, thresholds, range); !scan.isAtEnd && bytes <= maxBytes;) {
     for (const [, version] of yield* scan.next()) bytes += copyBytesOf(version);
   }
   return bytes;

@@ -114,7 +114,7 @@ function* readChanges(
   thresholds.onMode?.('a revision is read in steps');
   const all: ChangeRecord[] = [];
   let bytes = 0;
-  for (let found = first; found.length > 0; ) {
+  for (let found = first; found.length > 0;) {
     for (const [, change] of found) {
       if (!isNeeded(change, filter)) continue;
       all.push(change);

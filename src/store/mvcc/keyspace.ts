@@ -438,7 +438,7 @@ export class Keyspace {
   /** Deletes a range immediately. Returns the number of deleted keys. */
   *#deleteNow(range: KeyRange, newest: VersionsView): Steps<number> {
     let count = 0;
-    for (const scan = new Scan(newest.live, this.thresholds, range); !scan.isAtEnd; ) {
+    for (const scan = new Scan(newest.live, this.thresholds, range); !scan.isAtEnd;) {
       for (const [, before] of yield* scan.next()) {
         const isHidden = before.modRevision > this.#revision;
         this.#deleteOne(before, isHidden ? yield* pairOf(newest.values, before) : undefined);

@@ -65,7 +65,7 @@ function* holds(newest: LatestView, comparison: Compare): Steps<boolean> {
     return compares(comparison, comparesValues ? yield* pairOf(values, kv) : kv);
   }
   let isEmpty = true;
-  for (let rest: KeyRange | null = rangeOf(comparison); rest !== null; ) {
+  for (let rest: KeyRange | null = rangeOf(comparison); rest !== null;) {
     const found = yield* awaited(live.read(rest, stepEntries, false, stepBytes));
     const versions = found.map(([, kv]) => kv);
     let isTrue = true;

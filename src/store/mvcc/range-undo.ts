@@ -66,7 +66,7 @@ export class RangeUndo {
     const { stepEntries, stepBytes } = thresholds;
     const changed = new Map<string, ChangedKey>();
     let [count, bytes] = [0, 0];
-    for (let rest: KeyRange | null = { from: sortable(revision + 1), to: null }; rest !== null; ) {
+    for (let rest: KeyRange | null = { from: sortable(revision + 1), to: null }; rest !== null;) {
       if (count > 0 && onLong) yield onLong();
       const found: Entries<ChangeRecord> = yield* awaited(
         changes.read(rest, stepEntries, false, stepBytes),

@@ -315,7 +315,7 @@ function* streamHistorical(
   let step = firstPairs;
   let liveWindow: Window = { entries: [], end: range.from };
   let oldWindow = liveWindow;
-  for (let from: string | null = range.from; from !== null; ) {
+  for (let from: string | null = range.from; from !== null;) {
     if (from !== range.from && onLong) yield onLong();
     const rest: KeyRange = { from, to: range.to };
     liveWindow = restOf(liveWindow, from) ?? (yield* readWindow(live, rest, step, stepBytes));

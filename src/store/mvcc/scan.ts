@@ -50,7 +50,7 @@ export class Scan<Value> {
 /** Returns the current key-value pairs in a range. */
 export function* pairsIn(state: VersionsView, range: KeyRange): Steps<KeyValue[]> {
   const pairs: KeyValue[] = [];
-  for (const scan = new Scan<Version>(state.live, state.thresholds, range); !scan.isAtEnd; ) {
+  for (const scan = new Scan<Version>(state.live, state.thresholds, range); !scan.isAtEnd;) {
     const versions = (yield* scan.next()).map(([, version]) => version);
     yield* streamPairs(state, versions, (batch) => void pairs.push(...batch));
   }

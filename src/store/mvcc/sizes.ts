@@ -59,11 +59,11 @@ export class Sizes {
     const { memoryBytes, databaseBytes } = this;
     const found = new Sizes();
     for (const view of [views.live, views.old]) {
-      for (const scan = new Scan(view, thresholds); !scan.isAtEnd; ) {
+      for (const scan = new Scan(view, thresholds); !scan.isAtEnd;) {
         for (const [, version] of yield* scan.next()) found.add(version);
       }
     }
-    for (const scan = new Scan(views.changes, thresholds); !scan.isAtEnd; ) {
+    for (const scan = new Scan(views.changes, thresholds); !scan.isAtEnd;) {
       for (const [, { hidden }] of yield* scan.next()) if (hidden !== undefined) found.add(hidden);
     }
     this.memoryBytes += found.memoryBytes - memoryBytes;

@@ -63,7 +63,7 @@ export function* streamPairs(
   versions: readonly Version[],
   take: (kvs: readonly KeyValue[]) => StepEnd,
 ): Steps<void> {
-  for (let at = 0; at < versions.length; ) {
+  for (let at = 0; at < versions.length;) {
     const found: (KeyValue | Promise<KeyValue>)[] = [];
     if (at > 0) yield onLong?.();
     for (

@@ -49,7 +49,7 @@ export function bodyOf(value: DerValue | undefined, tag: number): Buffer {
 
 export function partsOf(value: DerValue | undefined, tag: number = tags.sequence): DerValue[] {
   const parts: DerValue[] = [];
-  for (let rest = bodyOf(value, tag); rest.length > 0; ) {
+  for (let rest = bodyOf(value, tag); rest.length > 0;) {
     const part = valueIn(rest);
     parts.push(part);
     rest = rest.subarray(part.whole.length);

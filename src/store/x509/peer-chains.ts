@@ -1,7 +1,7 @@
 /**
  * Gets the certificates that the peer of a TLS connection has presented. Node.js has two APIs for this:
  *
- * - `getPeerX509Certificate` returns all of them. But Node.js 20 and 22, and early versions of 24 and 26, then leak all
+ * - `getPeerX509Certificate` returns all of them. But early versions of Node.js 26 then leak all
  *   but the first. Any client could use that to exhaust the memory.
  * - `getPeerCertificate` follows one path, by OpenSSL's rules. It misses certificates that are out of order, or that
  *   have the same subject as another.

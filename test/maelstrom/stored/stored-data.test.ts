@@ -55,7 +55,7 @@ async function readKeys(temp: string, args: readonly string[] = []): Promise<unk
     child.stdin.write(
       `${JSON.stringify({ src: 'c0', dest: 'n0', body: { ...body, msg_id: 1 } })}\n`,
     );
-    return JSON.parse((await lines.next()).value).body;
+    return JSON.parse(`${(await lines.next()).value}`).body;
   };
   try {
     assert.equal((await ask({ type: 'init', node_id: 'n0', node_ids: ['n0'] })).text, undefined);

@@ -34,7 +34,7 @@ export async function shrinkRun(failed: StoreResult): Promise<ShrunkRun> {
     best = { selection, result };
     return true;
   };
-  for (let before: ShrunkRun | null = null; before !== best; ) {
+  for (let before: ShrunkRun | null = null; before !== best;) {
     before = best;
     await deltaDebug(
       () => best.selection.steps,

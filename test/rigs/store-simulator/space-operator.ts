@@ -61,7 +61,7 @@ async function compact(root: Client): Promise<boolean> {
 /** Deletes all keys, and compacts after each batch. Halves the batch after NOSPACE. Resolves to true on success. */
 export async function deleteAllKeys(root: Client): Promise<boolean> {
   const { world, modelHistory } = root.context;
-  for (let count = Number.POSITIVE_INFINITY; count >= 1; ) {
+  for (let count = Number.POSITIVE_INFINITY; count >= 1;) {
     const pairs = modelHistory.model.timeline.stateAt(modelHistory.model.state.revision);
     const rangeEnd = pairs[count]?.key ?? allKeys.rangeEnd;
     const { error } = await root.write(deletion({ ...allKeys, rangeEnd, prevKv: false }));

@@ -10,11 +10,7 @@ import type { Rng } from './rng.ts';
 type BeginFault = (machine: Machine, rng: Rng) => () => void;
 
 export type FaultKind =
-  | 'failing reads'
-  | 'a slow disk'
-  | 'a frozen disk'
-  | 'a full disk'
-  | BackgroundIoFault;
+  'failing reads' | 'a slow disk' | 'a frozen disk' | 'a full disk' | BackgroundIoFault;
 
 function beginBackgroundIoFault(machine: Machine, fault: BackgroundIoFault): () => void {
   machine.backgroundIoFault = fault;

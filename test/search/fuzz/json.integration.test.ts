@@ -97,8 +97,7 @@ fuzz<Pair>({
 });
 
 type Attempt =
-  | { readonly ok: true; readonly value: unknown }
-  | { readonly ok: false; readonly error: string };
+  { readonly ok: true; readonly value: unknown } | { readonly ok: false; readonly error: string };
 
 /** Runs a parser, which may throw only SyntaxError. */
 function outcomeOf(read: () => unknown): Attempt {

@@ -187,7 +187,7 @@ export function mutateBytes(random: Random, bytes: Uint8Array): Buffer {
 export function splitBytes(random: Random, bytes: Uint8Array): Buffer[] {
   const parts: Buffer[] = [];
   const max = pick(random, 2, 3, 10, 100, 5000);
-  for (let from = 0; from < bytes.length; ) {
+  for (let from = 0; from < bytes.length;) {
     const to = from + nextInteger(random, 1, max);
     parts.push(Buffer.from(bytes.subarray(from, to)));
     from = to;

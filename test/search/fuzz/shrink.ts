@@ -14,7 +14,7 @@ export async function shrink<Input>(
   const endMs = performance.now() + maxMs;
   let attempts = 0;
   let small = input;
-  for (let isSmaller = true; isSmaller; ) {
+  for (let isSmaller = true; isSmaller;) {
     isSmaller = false;
     for (const candidate of shrinkCandidates(small)) {
       if (++attempts > maxAttempts || performance.now() > endMs) return small;

@@ -54,7 +54,7 @@ export function runNode(
   } as const;
   // At a soft limit the kernel sends SIGXCPU, which would write a core file.
   const limited = `ulimit -c 0; ulimit -S -t ${cpuSeconds}; exec "$0" "$@"`;
-  // Node.js 20 sometimes hangs at exit while it waits for its own threads.
+  // Node.js can hang at exit while it waits for its own threads.
   const flags = [`--max-old-space-size=${heapMiB}`, '--single-threaded'];
   const all = ['-c', limited, process.execPath, ...flags, ...args];
   return new Promise((resolve, reject) => {

@@ -1,7 +1,7 @@
 /** The client with servers that have low limits or respond slowly. */
 
 import assert from 'node:assert/strict';
-import { createServer, type Http2Server } from 'node:http2';
+import { createServer, type Http2Server, type ServerHttp2Stream } from 'node:http2';
 import type { AddressInfo } from 'node:net';
 import { type TestContext, test } from 'node:test';
 import { getHeapStatistics, setFlagsFromString } from 'node:v8';
@@ -19,7 +19,7 @@ async function connectTo(
   server: Http2Server,
   respond: () => { readonly message?: Buffer; readonly status?: string; readonly text?: string },
 ): Promise<StoreClient<string>> {
-  server.on('stream', (stream) => {
+  server.on('stream', (stream: ServerHttp2Stream) => {
     stream.on('error', () => {});
     stream.respond({ 'content-type': 'application/grpc' }, { waitForTrailers: true });
     const { message, status = '0', text = '' } = respond();

@@ -60,7 +60,7 @@ export class SlowLink {
   private constructor(t: TestContext, shape: LinkShape) {
     this.up = new Direction(shape);
     this.down = new Direction(shape);
-    // Works around a bug in the mock timers of Node.js 20: clearing a timer that has already fired drops another timer.
+    // Timers follow the link's clock.
     t.mock.method(globalThis, 'setTimeout', (action: () => void, ms: number) => {
       const timer = { atMs: this.nowMs + ms, action, unref() {} };
       this.#timers.add(timer);
@@ -98,7 +98,7 @@ export class SlowLink {
     void Promise.allSettled([promise]).then(() => {
       isSettled = true;
     });
-    for (const untilMs = this.nowMs + 120_000; !isSettled; ) {
+    for (const untilMs = this.nowMs + 120_000; !isSettled;) {
       if (this.nowMs > untilMs)
         throw new Error('the promise did not settle within 120 s of virtual time');
       this.up.step();

@@ -28,7 +28,7 @@ export class TcpProxy {
         if (this.#dropPattern?.test(chunk.toString('latin1')))
           [dropsResponse, this.#dropPattern] = [true, null];
       });
-      other.on('data', (chunk) => dropsResponse && hasDataFrame(chunk) && socket.destroy());
+      other.on('data', (chunk: Buffer) => dropsResponse && hasDataFrame(chunk) && socket.destroy());
       this.#link(socket, other);
       this.#link(other, socket);
     });

@@ -43,7 +43,7 @@ const contents = (reference: ReferenceEngine): unknown =>
 async function send(snapshot: Snapshot, receiving: Receiving, bytes: number): Promise<void> {
   let remaining = bytes;
   for (const { name, from, bytes: length } of receiving.missing) {
-    for (let at = from; at < length && remaining > 0; ) {
+    for (let at = from; at < length && remaining > 0;) {
       const part = await snapshot.read(name, at, 1000);
       await receiving.write(name, at, part);
       at += part.length;

@@ -29,7 +29,7 @@ const keys = ['\0', 'a', 'a\0', 'a\0\0', 'a\0\xff', 'aa', 'b', 'b\xff', 'c', 'd'
 /** All entries of a range, read in parts. */
 function readInPages(view: View<unknown>, range: KeyRange, limit: number): unknown[] {
   const all: unknown[] = [];
-  for (let rest: KeyRange | null = range; rest !== null; ) {
+  for (let rest: KeyRange | null = range; rest !== null;) {
     const found = view.read(rest, limit, false, defaultThresholds.stepBytes) as Entries<unknown>;
     assert.ok(found.length <= limit);
     all.push(...found);
@@ -129,7 +129,7 @@ test('garbage collection continues when a command completes the deferred deletio
   runSync(keyspace.collect());
   const steps = keyspace.collect();
   let step = steps.next();
-  for (finish(); !step.done; ) step = steps.next(step.value);
+  for (finish(); !step.done;) step = steps.next(step.value);
   assert.equal(step.value, true);
   while (runSync(keyspace.collect()));
   assert.equal(keyspace.bytes, immediate.bytes);

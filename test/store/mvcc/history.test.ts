@@ -16,7 +16,7 @@ import { operationOf, putOf, rangeIn, rangeOf, txnOf } from './requests.ts';
 
 function allEvents(keyspace: Keyspace, from: number): KeyEvent[] {
   const events: KeyEvent[] = [];
-  for (let next: number | null = from; next !== null; ) {
+  for (let next: number | null = from; next !== null;) {
     const read: History = runSync(readHistory(keyspace.view(), next));
     for (const each of read.revisions) {
       assert.ok(each.events.every(({ kv }) => kv.modRevision === each.revision));
@@ -99,7 +99,7 @@ test('readHistory splits a long history into batches, but never splits one revis
   for (let at = 0; at < 1500; at++) runSync(keyspace.put(putOf(`${at}`, '')));
   runSync(keyspace.delete({ key: '\0', rangeEnd: '\0', prevKv: false }));
   const sizes: number[] = [];
-  for (let next: number | null = 2; next !== null; ) {
+  for (let next: number | null = 2; next !== null;) {
     const read: History = runSync(readHistory(keyspace.view(), next));
     for (const { revision, events } of read.revisions) {
       assert.equal(events.length, revision === 1502 ? 1500 : 1);

@@ -2,7 +2,11 @@
 
 import assert from 'node:assert/strict';
 import { createHash } from 'node:crypto';
-import { connect as connectHttp2, createServer as createHttp2Server } from 'node:http2';
+import {
+  connect as connectHttp2,
+  createServer as createHttp2Server,
+  type ServerHttp2Stream,
+} from 'node:http2';
 import { type AddressInfo, connect, createServer, type Server } from 'node:net';
 import { after, test } from 'node:test';
 import { gzipSync } from 'node:zlib';
@@ -255,7 +259,7 @@ test('the gRPC server serves a node:http2 client, with compressed requests and t
 
 test('the gRPC client can call a node:http2 server', async () => {
   const server = createHttp2Server();
-  server.on('stream', (stream, headers) => {
+  server.on('stream', (stream: ServerHttp2Stream, headers) => {
     stream.respond(
       { ':status': 200, 'content-type': 'application/grpc' },
       { waitForTrailers: true },

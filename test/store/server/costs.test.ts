@@ -20,15 +20,15 @@ interface Costs {
   readonly messages: number;
   readonly writes: number;
   readonly syncs: number;
-  /** The kilobytes allocated on V8's heap, for the major versions of Node.js that CI runs. */
-  readonly kilobytes: Readonly<Record<number, number>>;
+  /** The kilobytes allocated on V8's heap. */
+  readonly kilobytes: number;
 }
 
 const baselines = {
-  'a put': { messages: 6.7, writes: 3.1, syncs: 3.1, kilobytes: { 20: 130, 26: 140 } },
-  'a get': { messages: 2.7, writes: 0, syncs: 0, kilobytes: { 20: 38, 26: 39 } },
-  'a lock': { messages: 16.5, writes: 6.1, syncs: 6.1, kilobytes: { 20: 412, 26: 438 } },
-  'an idle 100 ms': { messages: 2.2, writes: 0, syncs: 0, kilobytes: { 20: 220, 26: 206 } },
+  'a put': { messages: 6.7, writes: 3.1, syncs: 3.1, kilobytes: 140 },
+  'a get': { messages: 2.7, writes: 0, syncs: 0, kilobytes: 39 },
+  'a lock': { messages: 16.5, writes: 6.1, syncs: 6.1, kilobytes: 438 },
+  'an idle 100 ms': { messages: 2.2, writes: 0, syncs: 0, kilobytes: 206 },
 } satisfies Record<string, Costs>;
 
 type Operation = (cluster: WanCluster, machine: Machine) => Promise<unknown>;
@@ -111,17 +111,10 @@ for (const name of Object.keys(baselines) as (keyof typeof baselines)[])
     for (let run = 0; run < 3; run++) runs.push(await allocatedBytes(work));
     const measured = { ...calls, kilobytes: Math.min(...runs) / 1000 };
 
-    const { kilobytes, ...counts }: Costs = baselines[name];
-    const baseline = {
-      ...counts,
-      kilobytes: kilobytes[Number.parseInt(process.versions.node, 10)],
-    };
     const kinds = Object.keys(measured) as (keyof Costs)[];
     t.diagnostic(
       kinds.map((kind) => `${kind}: ${(measured[kind] / repeats).toFixed(2)}`).join(', '),
     );
-    const grown = kinds.filter(
-      (kind) => measured[kind] / repeats > 1.1 * (baseline[kind] ?? Number.POSITIVE_INFINITY),
-    );
+    const grown = kinds.filter((kind) => measured[kind] / repeats > 1.1 * baselines[name][kind]);
     assert.deepEqual(grown, []);
   });

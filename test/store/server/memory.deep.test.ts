@@ -87,7 +87,7 @@ deepTest(
       await Promise.all(sockets.map((socket) => once(socket, 'connect')));
       for (const socket of sockets) begin(socket);
       let maxLatencyMs = 0;
-      for (const endMs = performance.now() + phaseMs; performance.now() < endMs; ) {
+      for (const endMs = performance.now() + phaseMs; performance.now() < endMs;) {
         const startMs = performance.now();
         await client.unary(`${kv}/Put`, api.putRequest.encode({ key: 'modest' }));
         await client.unary(`${kv}/Range`, api.rangeRequest.encode({ key: 'modest' }));

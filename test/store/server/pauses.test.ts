@@ -17,7 +17,7 @@ test('many short jobs share one time slice per event loop iteration', async () =
   const jobs = Array.from({ length: 100 }, () => stepByStep(job(), sharedPauses(loop)));
   void Promise.all(jobs).then(() => (isOver = true));
   let maxSliceMs = 0;
-  for (let lastMs = 0; !isOver; ) {
+  for (let lastMs = 0; !isOver;) {
     maxSliceMs = Math.max(maxSliceMs, nowMs - lastMs);
     lastMs = nowMs;
     await new Promise(setImmediate);

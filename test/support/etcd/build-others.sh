@@ -11,7 +11,7 @@ cd "$module"
 build() {
   [ ! -x "$bin/$1" ] || return 0
   rm -f go.sum
-  printf 'module other\n\ngo 1.26\n\nrequire %s %s\n' "$2" "$3" >go.mod
+  printf 'module other\n\ngo 1.27\n\nrequire %s %s\n' "$2" "$3" >go.mod
   CGO_ENABLED=0 go build -mod=mod -buildvcs=false -trimpath -gcflags='all=-N -l -dwarf=false' \
     -ldflags='-s -w' -o "$bin/$1" "$2${4:-}"
 }

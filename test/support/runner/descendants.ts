@@ -42,7 +42,7 @@ function signal(pid: number, name: NodeJS.Signals): void {
  */
 export function killDescendants(): void {
   const tree = new Set([process.pid]);
-  for (let known = 0; known < tree.size; ) {
+  for (let known = 0; known < tree.size;) {
     known = tree.size;
     for (const [pid, parentPid] of listProcesses()) {
       if (tree.has(pid) || !tree.has(parentPid)) continue;

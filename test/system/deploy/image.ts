@@ -12,6 +12,7 @@ function makeBase(root: string): void {
   for (const program of programs) copy(program, program);
   const needed = execFileSync('ldd', [process.execPath, ...programs], { encoding: 'utf8' });
   for (const [, isNamed, library = ''] of needed.matchAll(/(=> )?(\/\S+) \(0x/g)) {
+    if (library.includes('libatomic')) continue; // Debian's slim image lacks it.
     copy(library, isNamed ? `lib/${basename(library)}` : library);
   }
   for (const path of ['proc', 'dev', 'etc', 'var/lib']) {

@@ -19,7 +19,7 @@ function fakeNodeVersion(version: string): Record<string, string> {
   return { NODE_OPTIONS: `--require ${JSON.stringify(preload)}` };
 }
 
-const message = 'raftwright needs Node.js 20.19+ or 22.3+, but found';
+const message = 'raftwright needs Node.js 26 or newer, but found';
 
 for (const program of [
   'bin/lin-kv',
@@ -39,14 +39,14 @@ for (const program of [
   });
 }
 
-test('the version check accepts Node.js 20 from 20.19, and all versions from 22.3', async () => {
+test('the version check accepts Node.js 26 and newer', async () => {
   const accepted = [];
-  for (const version of ['20.18.3', '20.19.0', '21.7.3', '22.2.0', '22.3.0', '23.0.0']) {
+  for (const version of ['8.17.0', '24.11.0', '25.9.0', '26.0.0', '27.1.0']) {
     const args = [repositoryFile('scripts/check-node.cjs')];
     if ((await run(process.execPath, args, fakeNodeVersion(version))).status === 0)
       accepted.push(version);
   }
-  assert.deepEqual(accepted, ['20.19.0', '22.3.0', '23.0.0']);
+  assert.deepEqual(accepted, ['26.0.0', '27.1.0']);
 });
 
 test('make stops before it installs anything if Node.js is too old or missing', async () => {

@@ -27,8 +27,8 @@ test('docs/stability.md names every command', () => {
 });
 
 test('docs/stability.md names the oldest Node.js that may be used, and every exit status', () => {
-  const [oldest, next] = manifest.engines.node.match(/[\d.]+/g) ?? [];
-  assert.ok(stabilityDoc.includes(`Node.js ${oldest}+ or ${next}+`));
+  const oldest = manifest.engines.node.replace('>=', '');
+  assert.ok(stabilityDoc.includes(`Node.js ${oldest} or newer`));
   const [, statuses = ''] = /Exit statuses are stable: ([\s\S]*?)\. Human/.exec(stabilityDoc) ?? [];
   for (const status of Object.values(exitStatus)) assert.match(statuses, RegExp(`\\b${status} `));
 });

@@ -105,7 +105,7 @@ export class ApiServer {
 
   /** Watches a resource list from a resourceVersion. Like Kubernetes clients, it resumes if the server ends a watch. */
   async *watch(path: string, version: string): AsyncGenerator<Change, void> {
-    for (let last = version; ; ) {
+    for (let last = version; ;) {
       const input = await this.#open('GET', `${path}?watch=true&resourceVersion=${last}`);
       try {
         for await (const line of createInterface({ input })) {

@@ -108,7 +108,7 @@ export class DeadlineQueue<Item extends QueuedRequest> {
     isEligible?: (item: Item) => boolean,
   ): Item | null {
     const nowMs = this.#options.clock.now();
-    for (let skipped = 0; this.#internalFlow.items.size > 0 || skipped < this.#turns.size; ) {
+    for (let skipped = 0; this.#internalFlow.items.size > 0 || skipped < this.#turns.size;) {
       const flow =
         this.#internalFlow.items.size > 0 ? this.#internalFlow : (this.#turns.first as Flow<Item>);
       const item = flow.items.first as Item;

@@ -147,7 +147,7 @@ export class FrameReader {
    */
   push(chunk: Buffer, onFrame: (frame: Frame) => void): void {
     const end = chunk.length;
-    for (let at = 0; at < end; ) {
+    for (let at = 0; at < end;) {
       const remaining = end - at;
       const length = this.#bytes > 0 || remaining < headerBytes ? null : this.#lengthOf(chunk, at);
       if (length !== null && length <= remaining) {

@@ -17,8 +17,7 @@ export type Value = string | null;
 
 /** What a register holds: nothing yet, or a value, which may be null. */
 export type Contents =
-  | { readonly kind: 'absent' }
-  | { readonly kind: 'value'; readonly value: Value };
+  { readonly kind: 'absent' } | { readonly kind: 'value'; readonly value: Value };
 
 /** The position of an event in the history. */
 export interface Moment {

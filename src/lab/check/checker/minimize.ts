@@ -91,7 +91,7 @@ class Minimizer {
   run(): MinimalPart {
     const relevant = this.#relevantOperations();
     if (this.#trimPrefix(relevant) || this.#tryCandidate(relevant)) {
-      for (let before = -1; before !== this.#current.length && this.#workLeft > 0; ) {
+      for (let before = -1; before !== this.#current.length && this.#workLeft > 0;) {
         before = this.#current.length;
         this.#removeWhere((it) => isObservation(it));
         this.#removeWhere((it, rest) => !isObservation(it) && !isObserved(it, rest));

@@ -106,7 +106,7 @@ function lastObservations(steps: readonly Step[]): (step: Step) => number {
     chain.flatMap(({ result }) => result ?? []),
     lastObservationOfAny,
   );
-  for (let hasChanged = true; hasChanged; ) {
+  for (let hasChanged = true; hasChanged;) {
     hasChanged = false;
     for (const step of chain) {
       if (step.sees !== 'any')

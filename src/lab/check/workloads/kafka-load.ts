@@ -97,7 +97,7 @@ export class KafkaLoad implements Workload<ClientOperation, Completion> {
       const positions = new Map(some.map((key) => [key, 0]));
       let failures = 0;
       // A poll may omit keys when its reply would be too large, so all keys are polled again.
-      for (let isMore = true; isMore && failures < maxFailures; ) {
+      for (let isMore = true; isMore && failures < maxFailures;) {
         yield { f: 'poll', key: null, value: Object.fromEntries(positions) };
         const completion = this.#lastFinal.get(client);
         if (completion?.type !== 'ok') {

@@ -153,7 +153,7 @@ export class SimulatedFile {
     const sectors = new Map<number, Fragment[]>();
     for (const { position, data } of writes) {
       const end = position + data.length;
-      for (let from = position; from < end; ) {
+      for (let from = position; from < end;) {
         const sector = Math.floor(from / sectorBytes);
         const to = Math.min(end, (sector + 1) * sectorBytes);
         const fragments = sectors.get(sector) ?? [];

@@ -72,7 +72,7 @@ export async function shrinkPlan(
     return false;
   };
 
-  for (let seeds = seedsPerPlan, runsBefore = -1; runs < maxRuns && runs > runsBefore; ) {
+  for (let seeds = seedsPerPlan, runsBefore = -1; runs < maxRuns && runs > runsBefore;) {
     runsBefore = runs;
     let isSmaller = false;
     for (const simplify of simplifications) {

@@ -72,7 +72,7 @@ class ScriptShrinker implements ShrunkScript {
 
   shrink(): void {
     this.#removeGroups();
-    for (let weight = Number.POSITIVE_INFINITY; this.#weight() < weight; ) {
+    for (let weight = Number.POSITIVE_INFINITY; this.#weight() < weight;) {
       weight = this.#weight();
       this.#removeBlocks();
       this.#shorten();

@@ -150,10 +150,8 @@ function compileTypeScript(path: string, scratch: string): Launch {
       : 'First compile it to a single executable file. For an example, see package.json in the skeleton.',
   };
   const esbuild = esbuildFor(path);
-  if (esbuild === null) {
-    if (runsTypeScript()) return { file: process.execPath, args: [resolve(path)], ...binInfo };
-    throw new LaunchError(compilerAdvice(path));
-  }
+  // Node.js runs TypeScript itself, except for syntax such as enums, and imports without an extension.
+  if (esbuild === null) return { file: process.execPath, args: [resolve(path)], ...binInfo };
   const output = join(scratch, 'node.mjs');
   const flags = ['--bundle', '--platform=node', '--format=esm', '--sourcemap', '--log-level=error'];
   const args = [resolve(path), ...flags, `--outfile=${output}`];
@@ -165,8 +163,6 @@ function compileTypeScript(path: string, scratch: string): Launch {
   return { file: process.execPath, args: ['--enable-source-maps', output], ...binInfo };
 }
 
-const runsTypeScript = (): boolean => Boolean(Reflect.get(process.features, 'typescript'));
-
 /** Finds esbuild in the student's project, or else in raftwright's own dependencies. */
 function esbuildFor(path: string): string | null {
   for (const from of [resolve(path), packageFile('package.json')]) {
@@ -177,15 +173,4 @@ function esbuildFor(path: string): string | null {
     }
   }
   return null;
-}
-
-function compilerAdvice(path: string): string {
-  const install = `(cd ${shellQuote(dirname(path))} && npm install --save-dev esbuild)`;
-  return `Node.js ${process.versions.node} cannot run TypeScript. Install a compiler first: ${install}`;
-}
-
-/** Returns instructions for installing a TypeScript compiler if `path` needs one, and otherwise null. */
-export function compilerInstructionsFor(path: string): string | null {
-  const needsCompiler = extname(path) === '.ts' && esbuildFor(path) === null && !runsTypeScript();
-  return needsCompiler ? compilerAdvice(path) : null;
 }

@@ -18,14 +18,7 @@ const maxNodes = 9;
 export const maxShownEntries = 60;
 
 export type DisplayedRole =
-  | 'follower'
-  | 'preCandidate'
-  | 'candidate'
-  | 'leader'
-  | 'learner'
-  | 'outside'
-  | 'halted'
-  | 'down';
+  'follower' | 'preCandidate' | 'candidate' | 'leader' | 'learner' | 'outside' | 'halted' | 'down';
 
 export interface EntryViewModel {
   readonly index: number;

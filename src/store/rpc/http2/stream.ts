@@ -126,7 +126,7 @@ export class Stream {
     const { sendWindow, output } = this.#connection;
     const waiting = this.#waiting;
     let sent = 0;
-    for (let bytes = 0; sent < waiting.length && bytes < maxBytes; ) {
+    for (let bytes = 0; sent < waiting.length && bytes < maxBytes;) {
       const next = waiting[sent] as Uint8Array;
       const allowedBytes = Math.min(this.sendWindow, sendWindow.remainingBytes, maxFrameBytes);
       if (allowedBytes <= 0 || output.isBusy) break;

@@ -124,7 +124,7 @@ export class BackupDirectory extends AuxiliaryVolume {
     const buffer = await this.#alignedBufferFor(file);
     const hash = createHash('sha256');
     const end: Buffer[] = [];
-    for (let at = 0; at < size; ) {
+    for (let at = 0; at < size;) {
       const { bytesRead } = await this.call(() => file.read(buffer, 0, chunkBytes, at));
       if (bytesRead === 0) return false;
       const part = buffer.subarray(0, bytesRead);

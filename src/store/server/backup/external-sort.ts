@@ -148,7 +148,7 @@ class RunReader {
     if (done === true) return;
     const block = yield* awaited(this.#tempFile.read(this.#offset, length));
     this.#offset += length;
-    for (let at = 0; at < length; ) {
+    for (let at = 0; at < length;) {
       const end = at + 4 + block.readUInt32BE(at);
       this.#strings.push(block.toString('latin1', at + 4, end));
       at = end;

@@ -89,7 +89,7 @@ export function* visitKeyBucket(
   let puts = new Map<string, SortedPair>();
   let putsRevision = -1;
   const range = { from: sortable(state.compactRevision), to: null };
-  for (const scan = new Scan(state.changes, state.thresholds, range); !scan.isAtEnd; ) {
+  for (const scan = new Scan(state.changes, state.thresholds, range); !scan.isAtEnd;) {
     for (const [at, { key, isDeletion }] of yield* scan.next()) {
       const revision = revisionOf(at);
       if (revision !== putsRevision) puts = yield* pairs.putsOf(revision);
@@ -108,7 +108,7 @@ export function* visitKeyBucket(
  */
 function* overwrittenPair(state: HistoryState, at: string, key: string): Steps<LazyValue | null> {
   const range = { from: at, to: sortable(revisionOf(at) + 1) };
-  for (const scan = new Scan(state.changes, state.thresholds, range); !scan.isAtEnd; ) {
+  for (const scan = new Scan(state.changes, state.thresholds, range); !scan.isAtEnd;) {
     for (const [, { hidden }] of yield* scan.next()) {
       if (hidden?.key === key) return inMemoryValue(keyValue.encode(hidden));
     }

@@ -145,7 +145,7 @@ class OpenFile implements BoltSource {
   }
 
   read(offset: number, bytes: number, buffer: Buffer = Buffer.allocUnsafe(bytes)): Buffer {
-    for (let at = 0; at < bytes; ) {
+    for (let at = 0; at < bytes;) {
       const count = readSync(this.#file, buffer, at, bytes - at, offset + at);
       if (count === 0) throw new BoltError('the file shrank while it was being read');
       at += count;

@@ -56,7 +56,7 @@ class BlobSender {
   }
 
   *add(part: Uint8Array): Steps<void> {
-    for (let at = 0; at < part.length; ) {
+    for (let at = 0; at < part.length;) {
       const piece = part.subarray(at, at + blobBytes - this.#used);
       this.#blob.set(piece, this.#used);
       this.#used += piece.length;

@@ -39,7 +39,7 @@ export function blockingTempFile(directory: string): TempFile {
     write(bytes, offset) {
       checkFreeSpace(directory, bytes.length);
       if (file < 0) file = openUnlinked(directory);
-      for (let at = 0; at < bytes.length; ) {
+      for (let at = 0; at < bytes.length;) {
         at += writeSync(file, bytes, at, bytes.length - at, offset + at);
       }
     },
@@ -78,7 +78,7 @@ export function asyncTempFile(directory: string, availableSpace: AvailableSpace)
       file = await open(path, 'wx+', 0o600);
       await unlink(path);
     }
-    for (let at = 0; at < bytes.length; ) {
+    for (let at = 0; at < bytes.length;) {
       at += (await file.write(bytes, at, bytes.length - at, offset + at)).bytesWritten;
     }
   };

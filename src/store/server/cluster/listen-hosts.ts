@@ -38,7 +38,7 @@ export async function waitForListenHosts(
   const problems = new Problems(timers, log);
   for (const host of new Set(hosts)) {
     const key = `name:${host}`;
-    for (let error = await probeHost(host); unresolvedCodes.includes(error?.code); ) {
+    for (let error = await probeHost(host); unresolvedCodes.includes(error?.code);) {
       problems.set(key, {
         what: 'this member is waiting for its host name to resolve',
         cause: `${host} does not resolve to this machine (${messageOf(error)})`,

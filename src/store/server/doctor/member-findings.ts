@@ -117,7 +117,7 @@ function brokenLinks({ members }: ClusterView): Link[] {
 /** Diagnoses broken links. The links of one member are reported together, because they probably share a cause. */
 export function linkFindings(cluster: ClusterView, takeProblems: TakeProblems): Finding[] {
   const findings: Finding[] = [];
-  for (let remaining = brokenLinks(cluster); remaining.length > 0; ) {
+  for (let remaining = brokenLinks(cluster); remaining.length > 0;) {
     const linksOf = (member: MemberView): Link[] =>
       remaining.filter(({ from, to }) => from === member || to === member);
     const center = cluster.members.reduce((a, b) =>

@@ -88,7 +88,7 @@ function* sendRange(
   const reply = call.beginReply(bytes + last.length);
   reply.add(header);
   const send = async (kvs: readonly KeyValue[]): Promise<void> => {
-    for (let at = 0; at < kvs.length; ) {
+    for (let at = 0; at < kvs.length;) {
       const from = at;
       for (let size = 0; at < kvs.length && size < stepBytes; at++) {
         size += maxEncodedBytes(kvs[at] as KeyValue);

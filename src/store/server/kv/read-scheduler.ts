@@ -74,7 +74,7 @@ export class ReadScheduler {
   *#attempts(call: UnaryCall, parts: number | 'oneKey', read: Read): Steps<void> {
     const { slots, thresholds } = this.#context;
     const quickSteps = thresholds.quickSteps * (2 + (parts === 'oneKey' ? 1 : parts));
-    for (let first = parts === 'oneKey' ? slots.oneKey : slots.quick; ; ) {
+    for (let first = parts === 'oneKey' ? slots.oneKey : slots.quick; ;) {
       const release = first.tryAcquire(call) ?? (yield* awaited(first.acquire(call)));
       const slot = new ReadSlot(this.#context, call, first, release, quickSteps);
       try {

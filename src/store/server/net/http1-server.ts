@@ -24,7 +24,7 @@ const serverOptions = {
   keepAliveTimeout: 0,
   // If this callback declines an upgrade, Node.js discards the bytes that follow the request. So upgrades are accepted
   // here, and `#onUpgrade` re-parses unwanted ones as plain requests. Requests with a body are declined, because
-  // Node.js 26 consumes the body. Node.js 20 lacks this option, and leaves the body unread.
+  // Node.js consumes the body.
   shouldUpgradeCallback: ({ headers }: IncomingMessage) => !hasBody(headers),
 };
 

@@ -32,7 +32,7 @@ async function retryAfter<Result>(
   volume: Volume,
   call: () => Promise<Result>,
 ): Promise<Result> {
-  for (let error = first; ; ) {
+  for (let error = first; ;) {
     if (/sync/.test((error as NodeJS.ErrnoException).syscall ?? '')) await failSync(error, volume);
     if (!isDiskFull(error) || !(await volume.freeOrAwaitSpace())) throw error;
     try {

@@ -62,7 +62,7 @@ export class EngineVersions implements Versions, SharedEngine {
   *begin(): Steps<void> {
     const { view, release } = this.viewOf(this.leased);
     try {
-      for (const scan = new Scan(view, this.#thresholds); !scan.isAtEnd; )
+      for (const scan = new Scan(view, this.#thresholds); !scan.isAtEnd;)
         this.#leasedKeys.push(...decodeLeasedKeys(yield* scan.next()));
     } finally {
       release();

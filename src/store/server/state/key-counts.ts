@@ -89,7 +89,7 @@ export class KeyCounts {
     const pause = pauses(this.#loop);
     const { view: keys, release } = this.#keys();
     try {
-      for (let rest: KeyRange | null = { from, to: end }; rest !== null; ) {
+      for (let rest: KeyRange | null = { from, to: end }; rest !== null;) {
         const entries: Entries<unknown> = await keys.read(rest, countedKeys, false, stepBytes);
         // Never create an empty trailing partition: it could start at the same key as the next partition, and overwrite
         // its count.

@@ -84,7 +84,7 @@ function createCompression(): (input: string | Uint8Array) => Uint8Array {
     let written = 0;
     let literalsFrom = 0;
     const [lastStart, lastEnd] = [end - lastMatchStart, end - lastLiterals];
-    for (let at = 1; at < lastStart; ) {
+    for (let at = 1; at < lastStart;) {
       const word = plainWords.getInt32(at, true);
       const sixBytes = word ^ Math.imul(plainWords.getUint16(at + 4, true), 0x85eb_ca6b);
       const hash = Math.imul(sixBytes, 0x9e37_79b1) >>> (32 - hashBits);
@@ -128,7 +128,7 @@ function createDecompression(): (block: Uint8Array) => string {
     const end = block.length;
     packed.set(block);
     let written = 0;
-    for (let at = 0; at < end; ) {
+    for (let at = 0; at < end;) {
       const token = packed[at++] as number;
       let literals = token >> 4;
       if (literals === 15) {

@@ -71,7 +71,7 @@ export class VirtualRun {
   /** Starts any nodes that are down, and runs the cluster while sending each node a write every 200 ms. */
   async advance(ms: number): Promise<void> {
     for (const node of nodes) if (!this.#running.has(node)) await this.#start(node);
-    for (const endMs = this.#nowMs + ms; this.#nowMs < endMs; ) {
+    for (const endMs = this.#nowMs + ms; this.#nowMs < endMs;) {
       this.#nowMs += tickMs;
       this.#printDue();
       await this.#deliverDue();

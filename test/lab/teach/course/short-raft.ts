@@ -43,7 +43,7 @@ export function shortRaft(replacements: readonly Replacement[] = []): Program {
 
 /** Compiles TypeScript source into an in-process program. The source may import only the skeleton's `run`. */
 export function programOf(source: string): Program {
-  const { code } = transformSync(source, { loader: 'ts', format: 'cjs', target: 'node20' });
+  const { code } = transformSync(source, { loader: 'ts', format: 'cjs', target: 'node26' });
   const factories: NodeFactory[] = [];
   new Function('require', 'module', code)(
     () => ({ run: (it: NodeFactory) => factories.push(it) }),

@@ -40,7 +40,7 @@ for (const count of [3, 4, 5]) {
           const context = `${kind} from ${from} to ${to}, at ${id}`;
           assert.ok(Math.hypot(gapX, gapY) >= geometry.radius, `${context}: covers the node`);
           const nameY = node.y + geometry.radius + 18;
-          const isBeside = gapX > 32 || Math.abs(position.y - nameY) > height / 2 + 8;
+          const isBeside: boolean = gapX > 32 || Math.abs(position.y - nameY) > height / 2 + 8;
           assert.ok(isBeside, `${context}: covers the node's label`);
         }
       }

@@ -425,7 +425,7 @@ deepTest('theatre scenarios fit a phone screen without clipping', { skip }, () =
         await page.until(
           `document.querySelector('#script').textContent.includes(${JSON.stringify(rule.slice(0, 30))})`,
         );
-        for (let isMore = true; isMore; ) {
+        for (let isMore = true; isMore;) {
           assert.ok((await page.overflow()) <= 0, path);
           isMore = await page.evaluate(`(() => {
             const next = document.querySelector('#do-next');

@@ -104,7 +104,7 @@ test('every API method requires permissions for all keys that it touches', async
   }
   for (const path of browsing) {
     const listsKey = async (token = ''): Promise<boolean> => {
-      const options = { method: 'POST', headers: token === '' ? [] : [['Authorization', token]] };
+      const options = { method: 'POST', headers: token === '' ? {} : { Authorization: token } };
       const response = await fetch(`http://127.0.0.1:${port}/v3/${path}`, options);
       return (await response.text()).includes(key);
     };

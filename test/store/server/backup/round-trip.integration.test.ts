@@ -30,7 +30,7 @@ const sortBytes = 1000;
 
 function allEvents(keyspace: Keyspace): KeyEvent[] {
   const events: KeyEvent[] = [];
-  for (let next: number | null = keyspace.compactRevision; next !== null; ) {
+  for (let next: number | null = keyspace.compactRevision; next !== null;) {
     const read: History = runSync(readHistory(keyspace.view(), next));
     for (const revision of read.revisions) events.push(...revision.events);
     next = read.next;

@@ -323,7 +323,7 @@ test('a watch that allows fragments receives large responses in parts', async ()
   for (const name of 'abc') await call('kv/put', { key: `long/${name}`, value });
   // Read the puts before the deletion, because a member that lags would send both in one message.
   for (const { next } of watches) {
-    for (let puts = 0; puts < 3; ) puts += (await next()).events.length;
+    for (let puts = 0; puts < 3;) puts += (await next()).events.length;
   }
   await call('kv/deleterange', range);
   for (const { fragment, next } of watches) {

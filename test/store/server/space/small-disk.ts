@@ -69,7 +69,7 @@ export class SmallDisk {
   fillFreeSpace(): void {
     const file = openSync(join(this.path, 'other'), 'a');
     try {
-      for (const chunk = Buffer.alloc(2 ** 20); ; ) writeSync(file, chunk);
+      for (const chunk = Buffer.alloc(2 ** 20); ;) writeSync(file, chunk);
     } catch (error) {
       if ((error as NodeJS.ErrnoException).code !== 'ENOSPC') throw error;
     } finally {

@@ -119,7 +119,7 @@ class Node {
 
   /** Installs a snapshot from another node, in small chunks. */
   async install(from: Node, index: number): Promise<void> {
-    for (let offset = 0; ; ) {
+    for (let offset = 0; ;) {
       const part = await new Promise<SnapshotPart | null>((done) =>
         from.#logStore.readSnapshot(asLogIndex(index), offset, 300, done),
       );

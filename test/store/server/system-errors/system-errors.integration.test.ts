@@ -128,7 +128,7 @@ async function tryErrors(
       while (!(await member.isHealthy())) await setTimeout(50, null, { signal });
   };
   await untilHealthy();
-  for (const remaining = [...call.errors]; remaining.length > 0; ) {
+  for (const remaining = [...call.errors]; remaining.length > 0;) {
     const writers = new Writers(
       members.map(({ port }) => port),
       remaining[0],
@@ -160,7 +160,7 @@ for (const call of testCases.filter(({ errors }) => errors.length > 0)) {
     const members = await threeMembers(t);
     const { signal } = t;
     const supervise = async (): Promise<never> => {
-      for (const endMs = performance.now() + hangMs; performance.now() < endMs; ) {
+      for (const endMs = performance.now() + hangMs; performance.now() < endMs;) {
         await setTimeout(20, null, { signal });
         for (const member of members) member.supervise(mayExit);
       }

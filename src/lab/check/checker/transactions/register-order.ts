@@ -162,7 +162,7 @@ function chainsOf(accesses: readonly Access[]): ReadonlyMap<string | null, Chain
     if (madeFromAnother.has(first)) continue;
     const chain: Chain = { versions: new Set([first]), end: access };
     chains.set(first, chain);
-    for (let it: Access | undefined = access; it?.written !== undefined; ) {
+    for (let it: Access | undefined = access; it?.written !== undefined;) {
       chain.versions.add(it.written);
       chain.end = it;
       chains.set(it.written, chain);

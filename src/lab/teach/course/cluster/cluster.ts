@@ -135,7 +135,7 @@ export class Cluster {
    * @throws ViolationWithEvidence
    */
   async advance(ms: number, isDone: () => boolean = () => false): Promise<void> {
-    for (const endMs = this.nowMs + ms; this.nowMs < endMs && !isDone(); ) await this.#step();
+    for (const endMs = this.nowMs + ms; this.nowMs < endMs && !isDone();) await this.#step();
   }
 
   sendRequest(node: string, command: Command): Call {

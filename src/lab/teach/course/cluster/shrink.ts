@@ -43,7 +43,7 @@ export async function shrink(
     return steps.length < best.plan.steps.length && attempt({ steps });
   };
 
-  for (let before = Number.POSITIVE_INFINITY; best.plan.steps.length < before; ) {
+  for (let before = Number.POSITIVE_INFINITY; best.plan.steps.length < before;) {
     before = best.plan.steps.length;
     if (best.plan.nodeCount > 3) await attempt({ nodeCount: 3 });
     for (const kind of removableKinds) await removeAll(kind);

@@ -51,7 +51,7 @@ export class Gateway {
     const response = await this.#post(method, body, signal);
     const reader = response.body?.pipeThrough(new TextDecoderStream()).getReader();
     let rest = '';
-    for (let isDone = false; !isDone; ) {
+    for (let isDone = false; !isDone;) {
       const part = await reader?.read();
       isDone = part?.done ?? true;
       const lines = (rest + (part?.value ?? '\n')).split('\n');

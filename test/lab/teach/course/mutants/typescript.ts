@@ -1,8 +1,7 @@
 /** Mutation testing of course/raft.ts. The TypeScript parser finds the locations to mutate. Mutants run in-process. */
 
-import * as ts from 'typescript/unstable/ast';
-import { createVirtualFileSystem } from 'typescript/unstable/fs';
-import { API } from 'typescript/unstable/sync';
+import * as ts from 'typescript/ast';
+import { API } from 'typescript/sync';
 import { stages } from '../../../../../src/lab/teach/course/stages.ts';
 import { programOf } from '../short-raft.ts';
 import {
@@ -59,17 +58,9 @@ function withBoundedLoops(source: string): string {
 }
 
 function sitesIn(source: string): MutationSite[] {
-  const config = JSON.stringify({ compilerOptions: { noLib: true, types: [] } });
-  const fs = createVirtualFileSystem({ '/raft/tsconfig.json': config, '/raft/raft.ts': source });
-  const api = new API({ fs });
-  try {
-    const [project] = api.updateSnapshot({ openProjects: ['/raft/tsconfig.json'] }).getProjects();
-    const file = project?.program.getSourceFile('/raft/raft.ts');
-    if (file === undefined) throw new Error('the TypeScript compiler did not load course/raft.ts');
-    return sitesBelow(file, []);
-  } finally {
-    api.close();
-  }
+  using api = new API();
+  using parsed = api.createSourceFile('/raft.ts', source);
+  return sitesBelow(parsed.sourceFile, []);
 }
 
 function sitesBelow(node: ts.Node, outer: readonly string[]): MutationSite[] {

@@ -1,6 +1,6 @@
 /** Validates the fields of untrusted commands, results and snapshots. */
 
-import { isJsonObject, type Json, stringifyJson } from './json.ts';
+import { isJsonObject, type Json } from './json.ts';
 
 export type Fields = { readonly [member: string]: Json };
 
@@ -58,5 +58,5 @@ export function pairOf(value: unknown, name: string): readonly [Json, Json] {
  */
 export function estimateJsonSize(value: Json): number {
   if (typeof value === 'string') return 2 * value.length;
-  return typeof value === 'object' && value !== null ? 2 * stringifyJson(value).length : 8;
+  return typeof value === 'object' && value !== null ? 2 * JSON.stringify(value).length : 8;
 }

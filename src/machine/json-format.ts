@@ -6,7 +6,7 @@
 
 import { isUint8Array } from '../common/realm.ts';
 import type { SnapshotFormat } from './encoded-snapshots.ts';
-import { type Json, parseJson, stringifyJson } from './json.ts';
+import { type Json, parseJson } from './json.ts';
 import { checkJsonValue } from './json-problem.ts';
 import { containersIn, identitySuffix, restoreIdentities } from './object-identity.ts';
 
@@ -24,7 +24,7 @@ export function jsonFormat<T>(parse: (value: Json) => T): SnapshotFormat<T> {
   const strings: StringFormat<T> = {
     encode(value) {
       checkJsonValue(value);
-      return withStringLimit(() => stringifyJson(value));
+      return withStringLimit(() => JSON.stringify(value));
     },
     decode(text) {
       const value = parseJson(text);

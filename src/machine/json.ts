@@ -16,13 +16,9 @@ export class ExactNumber {
     this.text = text;
   }
 
-  /**
-   * Always throws, because `JSON.stringify` would lose precision. Use `stringifyJson`.
-   *
-   * @throws Error always
-   */
-  toJSON(): never {
-    throw new ExactNumberError();
+  /** Makes `JSON.stringify` write the source text. */
+  toJSON(): unknown {
+    return JSON.rawJSON(this.text);
   }
 }
 
@@ -38,8 +34,6 @@ export type Json =
 
 /** The maximum nesting depth of arrays and objects. Deeper values could exhaust the stack. */
 export const maxJsonDepth = 500;
-
-class ExactNumberError extends Error {}
 
 const defaultLimits: JsonLimits = { depth: maxJsonDepth, containers: Number.POSITIVE_INFINITY };
 
@@ -80,7 +74,7 @@ function hasInexactNumber(text: string): boolean {
 /**
  * Replaces the rounded numbers in `rounded` with `ExactNumber`s, in place. `quoted` is the same document, parsed after
  * its inexact numbers were put in quotes. Wherever `rounded` has a number and `quoted` has a string, that string is the
- * number's source text.
+ * number's source text. A reviver gets that text too, but takes up to six times as long, and more memory.
  */
 function withExactNumbers(rounded: Json, quoted: unknown): Json {
   if (typeof rounded === 'number' && typeof quoted === 'string') return new ExactNumber(quoted);
@@ -90,21 +84,6 @@ function withExactNumbers(rounded: Json, quoted: unknown): Json {
     parts[name] = withExactNumbers(parts[name] ?? null, (quoted as typeof parts)[name]);
   }
   return rounded;
-}
-
-/**
- * Like `JSON.stringify`, but writes each `ExactNumber` as its original source text.
- *
- * @throws TypeError like `JSON.stringify`: for circular values, and for values that JSON cannot
- * represent
- */
-export function stringifyJson(value: unknown): string {
-  try {
-    return JSON.stringify(value);
-  } catch (error) {
-    if (error instanceof ExactNumberError) return writeExactly(value);
-    throw error;
-  }
 }
 
 /**
@@ -191,15 +170,4 @@ function withoutTrailingZeros(digits: string): string {
   let end = digits.length;
   while (digits[end - 1] === '0') end--;
   return digits.slice(0, end);
-}
-
-function writeExactly(value: unknown): string {
-  if (value instanceof ExactNumber) return value.text;
-  if (Array.isArray(value)) return `[${value.map((part) => writeExactly(part ?? null)).join(',')}]`;
-  if (value === null || typeof value !== 'object') return JSON.stringify(value);
-  const members: string[] = [];
-  for (const [name, part] of Object.entries(value)) {
-    if (part !== undefined) members.push(`${JSON.stringify(name)}:${writeExactly(part)}`);
-  }
-  return `{${members.join(',')}}`;
 }

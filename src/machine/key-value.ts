@@ -1,4 +1,4 @@
-import { canonicalJson, type Json, stringifyJson } from './json.ts';
+import { canonicalJson, type Json } from './json.ts';
 import type { StateMachine } from './machine.ts';
 
 /** A key-value command: a write, or a compare-and-set. */
@@ -101,5 +101,5 @@ export class KeyValueMachine
 }
 
 function itemSize(name: string, [, value]: Item): number {
-  return name.length + (typeof value === 'number' ? String(value) : stringifyJson(value)).length;
+  return name.length + (typeof value === 'number' ? String(value) : JSON.stringify(value)).length;
 }

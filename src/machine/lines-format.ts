@@ -2,7 +2,7 @@
 
 import { hasPlainPrototype } from '../common/realm.ts';
 import type { SnapshotFormat } from './encoded-snapshots.ts';
-import { type Json, maxJsonDepth, parseJson, stringifyJson } from './json.ts';
+import { type Json, maxJsonDepth, parseJson } from './json.ts';
 import { checkJsonValue } from './json-problem.ts';
 import type { Assembler } from './machine.ts';
 import {
@@ -89,7 +89,7 @@ function* partsOf(items: Iterable<unknown>): Iterable<string> {
       yield text;
       [text, count] = ['', 0];
     }
-    text += end + stringifyJson(item);
+    text += end + JSON.stringify(item);
     count++;
     end = '\n';
   }

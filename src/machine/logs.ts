@@ -7,7 +7,7 @@
  *   keys are read round-robin, so that one long log cannot starve the others.
  */
 
-import { type Json, stringifyJson } from './json.ts';
+import type { Json } from './json.ts';
 import type { StateMachine } from './machine.ts';
 
 /** Adds a message to the log of a key, or commits offsets. */
@@ -90,7 +90,7 @@ export class LogsMachine implements StateMachine<LogsCommand, LogsQuery, LogsRes
         const { key, first, messages } = log;
         const message = this.#logs.get(key)?.[first + messages.length];
         if (message === undefined) continue;
-        length += stringifyJson(message).length;
+        length += JSON.stringify(message).length;
         if (count > 0 && (count === maxPolledMessages || length > maxPolledLength))
           return nonEmpty(polled);
         messages.push(message);

@@ -12,7 +12,7 @@
  * Each number is a carriage return followed by binary digits: a space for 0, and a tab for 1.
  */
 
-import { ExactNumber, stringifyJson } from './json.ts';
+import { ExactNumber } from './json.ts';
 
 /** An object or an array. */
 export type Container = { [key: string]: unknown };
@@ -113,7 +113,7 @@ export function restoreIdentities(values: unknown[], text: string): void {
         const first = containers[original - 1];
         if (original === noPrototype) Object.setPrototypeOf(value, null);
         // A generator may yield one object repeatedly, with different contents.
-        else if (stringifyJson(first) === stringifyJson(value)) parent[key] = first;
+        else if (JSON.stringify(first) === JSON.stringify(value)) parent[key] = first;
         pair = pairs.next();
       }
       visit(value);

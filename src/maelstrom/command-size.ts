@@ -1,6 +1,6 @@
 /** Measures commands, and rejects those that the other nodes could not parse, before they get into the log. */
 
-import { maxJsonDepth, stringifyJson } from '../machine/json.ts';
+import { maxJsonDepth } from '../machine/json.ts';
 import { exceededLimit, type JsonLimits } from '../machine/json-text.ts';
 import { malformed } from './errors.ts';
 
@@ -15,7 +15,7 @@ const commandLimits: JsonLimits = {
 
 /** @throws RpcError when the command exceeds a limit */
 export function checkedSizeOf(command: unknown): number {
-  const text = stringifyJson(command);
+  const text = JSON.stringify(command);
   const bytes = Buffer.byteLength(text);
   if (bytes > maxCommandBytes)
     throw malformed(`command size of ${bytes} bytes exceeds the limit of ${maxCommandBytes}`);
@@ -26,5 +26,5 @@ export function checkedSizeOf(command: unknown): number {
 
 /** The size of a command as JSON, in bytes. */
 export function sizeOf(command: unknown): number {
-  return Buffer.byteLength(stringifyJson(command));
+  return Buffer.byteLength(JSON.stringify(command));
 }

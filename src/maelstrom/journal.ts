@@ -11,7 +11,7 @@
 
 import { closeSync, existsSync, openSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
 import { messageOf } from '../common/message-of.ts';
-import { parseJson, stringifyJson } from '../machine/json.ts';
+import { parseJson } from '../machine/json.ts';
 import { privateFileMode } from '../persistence/disk/private-files.ts';
 import type { LogStore, SnapshotPart, StoredState, StoreWrite } from '../persistence/log-store.ts';
 import { StoredContents } from '../persistence/stored-contents.ts';
@@ -155,4 +155,4 @@ export class Journal<Command> implements LogStore<Command> {
   }
 }
 
-const lineOf = (record: object): string => `${stringifyJson(record)}\n`;
+const lineOf = (record: object): string => `${JSON.stringify(record)}\n`;

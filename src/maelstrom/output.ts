@@ -9,7 +9,6 @@
 import { writeSync } from 'node:fs';
 import type { Writable } from 'node:stream';
 import { inMicrotask } from '../common/timers.ts';
-import { stringifyJson } from '../machine/json.ts';
 import type { MaelstromMessage } from './message.ts';
 
 /** Receives a node's messages, one by one. */
@@ -57,7 +56,7 @@ export class LineWriter implements MessageSink {
 
   push(message: MaelstromMessage): void {
     if (this.#stream.writableLength > maxBufferedBytes) return;
-    const line = `${stringifyJson(message)}\n`;
+    const line = `${JSON.stringify(message)}\n`;
     const bytes = Buffer.byteLength(line);
     if (this.#bytes === 0) inMicrotask(this.#writeLines);
     this.#lines += line;

@@ -1,7 +1,7 @@
 /** The durable log store of a Maelstrom node with `--data-dir`. */
 
 import type { SnapshotFormat } from '../machine/encoded-snapshots.ts';
-import { parseJson, stringifyJson } from '../machine/json.ts';
+import { parseJson } from '../machine/json.ts';
 import type { WalObserver } from '../observe/instruments/wal.ts';
 import { nodeDisk } from '../persistence/disk/node-disk.ts';
 import { FileStore } from '../persistence/file-store.ts';
@@ -19,7 +19,7 @@ export function workloadLogFormat<Command>(
   machine: StoredWorkload<Command>['machine'],
 ): SnapshotFormat<Logged<Command>> {
   return {
-    encode: (command) => Buffer.from(stringifyJson(command)),
+    encode: (command) => Buffer.from(JSON.stringify(command)),
     decode: ({ buffer, byteOffset, byteLength }) =>
       parseLogged(parseJson(Buffer.from(buffer, byteOffset, byteLength).toString()), machine),
   };

@@ -3,7 +3,7 @@
  * the cost of an operation from the cost of pipes and schedulers.
  */
 
-import { parseJson, stringifyJson } from '../../src/machine/json.ts';
+import { parseJson } from '../../src/machine/json.ts';
 import { serveLinKv } from '../../src/maelstrom/lin-kv.ts';
 import { type Body, checkMessage } from '../../src/maelstrom/message.ts';
 import { MaelstromNode } from '../../src/maelstrom/node.ts';
@@ -57,7 +57,7 @@ export class LineCluster {
   }
 
   #push(message: object): void {
-    this.#lines.push(stringifyJson(message));
+    this.#lines.push(JSON.stringify(message));
     if (this.#isPumpDue) return;
     this.#isPumpDue = true;
     setImmediate(() => this.#pump());

@@ -3,7 +3,7 @@
  * bytes.
  */
 
-import { parseJson, stringifyJson } from '../../src/machine/json.ts';
+import { parseJson } from '../../src/machine/json.ts';
 import { KeyValueMachine } from '../../src/machine/key-value.ts';
 import { keyValueSnapshotFormat } from '../../src/machine/key-value-wire.ts';
 import {
@@ -254,7 +254,7 @@ function bareMicros(value: string, count: number): number {
   const before = cpuMicros();
   let length = 0;
   for (let line = 0; line < 3 * count; line++) {
-    const text = stringifyJson({ src: 'n1', dest: 'n2', body: { type: 'write', key: 1, value } });
+    const text = JSON.stringify({ src: 'n1', dest: 'n2', body: { type: 'write', key: 1, value } });
     length += Object.keys(parseJson(text) as object).length;
   }
   if (length === 0) throw new Error('the baseline parsed no messages');

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { EncodedSnapshots } from '../../src/machine/encoded-snapshots.ts';
-import { parseJson, stringifyJson } from '../../src/machine/json.ts';
+import { parseJson } from '../../src/machine/json.ts';
 import { KeyValueMachine } from '../../src/machine/key-value.ts';
 import { keyValueSnapshotFormat } from '../../src/machine/key-value-wire.ts';
 
@@ -19,7 +19,7 @@ test('a state machine restored from an encoded snapshot returns the same results
   copy.restore(machine.snapshot());
   for (const text of sources) {
     const result = copy.query({ kind: 'read', key: parseJson(text) });
-    assert.equal(result.kind === 'value' ? stringifyJson(result.value) : result.kind, text);
+    assert.equal(result.kind === 'value' ? JSON.stringify(result.value) : result.kind, text);
   }
   assert.deepEqual(copy.query({ kind: 'read', key: 'gone' }), { kind: 'absent' });
 });

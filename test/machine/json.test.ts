@@ -1,15 +1,9 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import {
-  canonicalJson,
-  ExactNumber,
-  maxJsonDepth,
-  parseJson,
-  stringifyJson,
-} from '../../src/machine/json.ts';
+import { canonicalJson, ExactNumber, maxJsonDepth, parseJson } from '../../src/machine/json.ts';
 import { relativeCpuCost } from '../support/cpu-cost.ts';
 
-test('parseJson and stringifyJson round-trip values, including numbers beyond double precision', () => {
+test('parseJson and JSON.stringify round-trip values, including numbers beyond double precision', () => {
   const sources = [
     'null',
     'true',
@@ -33,7 +27,7 @@ test('parseJson and stringifyJson round-trip values, including numbers beyond do
     '{"__proto__":1.0,"constructor":{"toString":9007199254740993}}',
     '{"é":"\\ud800"}',
   ];
-  for (const text of sources) assert.equal(stringifyJson(parseJson(text)), text);
+  for (const text of sources) assert.equal(JSON.stringify(parseJson(text)), text);
 });
 
 test('parseJson returns plain JavaScript values for ordinary JSON', () => {
@@ -58,13 +52,9 @@ test('parseJson rejects invalid JSON with the same error as JSON.parse', () => {
   }
 });
 
-test('JSON.stringify throws on an ExactNumber instead of losing precision', () => {
-  assert.throws(() => JSON.stringify({ a: parseJson('1e400') }));
-});
-
 test('parseJson limits the nesting depth', () => {
   const nest = (depth: number) => '['.repeat(depth) + ']'.repeat(depth);
-  assert.equal(stringifyJson(parseJson(nest(maxJsonDepth))), nest(maxJsonDepth));
+  assert.equal(JSON.stringify(parseJson(nest(maxJsonDepth))), nest(maxJsonDepth));
   assert.throws(() => parseJson(nest(maxJsonDepth + 1)), /nested more than/);
   assert.throws(() => parseJson(nest(1_000_000)), SyntaxError);
   assert.throws(() => parseJson(`[1.0,${nest(1_000_000)}]`), SyntaxError);
@@ -73,9 +63,9 @@ test('parseJson limits the nesting depth', () => {
 
 test('parseJson never confuses numeric strings with numbers', () => {
   const text = '{"1.0":["1.0",1.0,"number:5"],"number:1.0":"9007199254740993"}';
-  assert.equal(stringifyJson(parseJson(text)), text);
-  assert.equal(stringifyJson(parseJson('{"a":1.0,"a":"1.0"}')), '{"a":"1.0"}');
-  assert.equal(stringifyJson(parseJson('{"a":"1.0","a":1.0}')), '{"a":1.0}');
+  assert.equal(JSON.stringify(parseJson(text)), text);
+  assert.equal(JSON.stringify(parseJson('{"a":1.0,"a":"1.0"}')), '{"a":"1.0"}');
+  assert.equal(JSON.stringify(parseJson('{"a":"1.0","a":1.0}')), '{"a":1.0}');
 });
 
 test('canonicalJson returns equal strings exactly for equal values', () => {

@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { parseJson, stringifyJson } from '../../src/machine/json.ts';
+import { parseJson } from '../../src/machine/json.ts';
 import { jsonFormat } from '../../src/machine/json-format.ts';
 import { createRandom, nextFraction } from '../../src/raft/index.ts';
 import type { Operation } from '../../src/replica/index.ts';
@@ -16,7 +16,7 @@ function operationsOf(
   return Array.from({ length: count }, () => randomOperation(() => nextFraction(random)));
 }
 
-const jsonRoundTrip = (value: unknown): unknown => parseJson(stringifyJson(value));
+const jsonRoundTrip = (value: unknown): unknown => parseJson(JSON.stringify(value));
 
 for (const fixture of machineFixtures) {
   const { name, kit } = fixture;
@@ -42,8 +42,8 @@ for (const fixture of machineFixtures) {
       if (operation.kind === 'query') continue;
       const result = machine.apply(operation.command);
       const overheadBytes = 64; // resultOverheadBytes
-      const bytes = Buffer.byteLength(stringifyJson(result));
-      assert.ok(kit.sizeOfResult(result) + overheadBytes >= bytes, stringifyJson(result));
+      const bytes = Buffer.byteLength(JSON.stringify(result));
+      assert.ok(kit.sizeOfResult(result) + overheadBytes >= bytes, JSON.stringify(result));
     }
   });
 
@@ -96,8 +96,8 @@ for (const fixture of machineFixtures) {
     ];
     for (const value of invalidValues) {
       if (name === 'unique ids' && value === 1) continue; // 1 is a valid result
-      assert.throws(() => kit.parseCommand(value), TypeError, stringifyJson(value));
-      assert.throws(() => kit.parseResult(value), TypeError, stringifyJson(value));
+      assert.throws(() => kit.parseCommand(value), TypeError, JSON.stringify(value));
+      assert.throws(() => kit.parseResult(value), TypeError, JSON.stringify(value));
     }
     // Any JSON value is a valid set element.
     const invalidSnapshot = name === 'set' ? 'x' : '{"x":1}';
@@ -123,7 +123,7 @@ test('parseCommand rejects a nearly valid command with an error that names the p
     ['counter', { kind: 'add', delta: '1' }, /delta/],
   ] as const) {
     const kit = machineFixtures.find((each) => each.name === name)?.kit;
-    assert.throws(() => kit?.parseCommand(command), fault, stringifyJson(command));
+    assert.throws(() => kit?.parseCommand(command), fault, JSON.stringify(command));
   }
 });
 
@@ -166,7 +166,7 @@ test('state machines preserve numbers beyond double precision through serializat
     const [machine, copy] = [kit.create(), kit.create()];
     machine.apply(kit.parseCommand(jsonRoundTrip(command)));
     copy.restore(kit.snapshots.decode(kit.snapshots.encode(machine.snapshot())));
-    assert.match(stringifyJson(copy.query(query)), /\[9007199254740993,1\.0,1e400\]/, name);
+    assert.match(JSON.stringify(copy.query(query)), /\[9007199254740993,1\.0,1e400\]/, name);
   }
 });
 

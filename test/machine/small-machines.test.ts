@@ -4,7 +4,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { CounterMachine } from '../../src/machine/counter.ts';
 import { EchoMachine, echoKit } from '../../src/machine/echo.ts';
-import { type Json, parseJson, stringifyJson } from '../../src/machine/json.ts';
+import { type Json, parseJson } from '../../src/machine/json.ts';
 import { SetMachine } from '../../src/machine/set.ts';
 import { UniqueIdsMachine } from '../../src/machine/unique-ids.ts';
 
@@ -15,7 +15,7 @@ test('SetMachine keeps the first copy of each element, in insertion order', () =
   }
   const result = machine.query({ kind: 'read' });
   const elements = result.kind === 'elements' ? result.elements : [];
-  assert.equal(stringifyJson(elements), '[3,"3",1,{"a":1,"b":2},null,[]]');
+  assert.equal(JSON.stringify(elements), '[3,"3",1,{"a":1,"b":2},null,[]]');
 });
 
 test('SetMachine query results and snapshots are unaffected by later additions', () => {

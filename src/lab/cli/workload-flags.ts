@@ -2,7 +2,7 @@
 
 import { UsageError } from '../../cli/exit-status.ts';
 import { choiceFlag, type FlagValues, integerFlag, numberFlag } from '../../cli/flags.ts';
-import { type Json, stringifyJson } from '../../machine/json.ts';
+import type { Json } from '../../machine/json.ts';
 import { findWorkload, workloads } from '../check/workloads/index.ts';
 import { topologyNames } from '../check/workloads/topology.ts';
 import {
@@ -126,7 +126,7 @@ export function parseConsistencyModels(
 export function formatStatistics(statistics: { readonly [name: string]: Json }): readonly string[] {
   const lines: string[] = [];
   for (const [name, value] of Object.entries(statistics)) {
-    const item = `${name}: ${typeof value === 'string' ? value : stringifyJson(value)}`;
+    const item = `${name}: ${typeof value === 'string' ? value : JSON.stringify(value)}`;
     const longer = `${lines.at(-1)}; ${item}`;
     if (lines.length > 0 && longer.length <= 100) lines[lines.length - 1] = longer;
     else lines.push(item);

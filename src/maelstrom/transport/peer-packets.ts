@@ -10,7 +10,7 @@
  * into one string.
  */
 
-import { type Json, parseJson, stringifyJson } from '../../machine/json.ts';
+import { type Json, parseJson } from '../../machine/json.ts';
 import { FieldFault } from '../../raft/parsing/fields.ts';
 import type { Packet } from '../../replica/index.ts';
 import { parsePacket, typedFields } from '../../replica/relaying/packet-fields.ts';
@@ -32,7 +32,7 @@ export class BundledBodies {
   }
 
   toJSON(): string {
-    return stringifyJson(this.bodies);
+    return JSON.stringify(this.bodies);
   }
 }
 

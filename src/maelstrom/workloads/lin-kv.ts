@@ -1,6 +1,5 @@
 /** lin-kv: a linearizable key-value store with compare-and-set. */
 
-import { stringifyJson } from '../../machine/json.ts';
 import type {
   KeyValueCommand,
   KeyValueMachine,
@@ -80,7 +79,7 @@ function toReply(request: 'read' | 'write' | 'cas', result: KeyValueResult): Rep
     case 'absent':
       return errorReply(errorCodes.keyDoesNotExist, 'key does not exist');
     case 'mismatch': {
-      const actual = stringifyJson(result.actual).slice(0, 100);
+      const actual = JSON.stringify(result.actual).slice(0, 100);
       return errorReply(errorCodes.preconditionFailed, `the value is ${actual}`);
     }
   }

@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { ExactNumber, type Json, stringifyJson } from '../../../src/machine/json.ts';
+import { ExactNumber, type Json } from '../../../src/machine/json.ts';
 import type { Body } from '../../../src/maelstrom/message.ts';
 import type { VirtualCluster } from '../virtual-cluster.ts';
 import { workloads } from './all.ts';
@@ -16,7 +16,7 @@ async function expectReplies(
   const cluster = await startWorkload(name);
   for (const [position, [request, reply]] of exchanges.entries()) {
     const node = cluster.names[position % 3] ?? '';
-    assert.deepEqual(await cluster.askAndWait(node, request), reply, stringifyJson(request));
+    assert.deepEqual(await cluster.askAndWait(node, request), reply, JSON.stringify(request));
   }
   return cluster;
 }

@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { type Json, stringifyJson } from '../../../src/machine/json.ts';
+import type { Json } from '../../../src/machine/json.ts';
 import type { StateMachine } from '../../../src/machine/machine.ts';
 import type { Body } from '../../../src/maelstrom/message.ts';
 import { MemoryStore } from '../../../src/persistence/memory.ts';
@@ -127,7 +127,7 @@ for (const { name, write, read, expected } of scenarios) {
           assert.deepEqual(
             await cluster.askAndWait(node, read),
             expected(count),
-            stringifyJson(node),
+            JSON.stringify(node),
           );
         }
         const [first, ...others] = states();

@@ -1,7 +1,7 @@
 /** Checks that a node replies exactly once to each client request line, for any content and any chunk boundaries. */
 
 import assert from 'node:assert/strict';
-import { isJsonObject, type Json, parseJson, stringifyJson } from '../../../src/machine/json.ts';
+import { isJsonObject, type Json, parseJson } from '../../../src/machine/json.ts';
 import type { Random } from '../../../src/raft/index.ts';
 import { peerMessageKinds } from '../../../src/replica/index.ts';
 import { FuzzedNode, maxLineBytes } from './fuzzed-node.ts';
@@ -197,6 +197,6 @@ function request(random: Random, id: number): string {
   ];
   // Usually keep the sender identifiable, however invalid the rest is.
   const members = all.filter((_, at) => at === 1 || withProbability(random, 0.95));
-  const src = stringifyJson(pick(random, 'c1', 'c2', 'n1', '__proto__', '\ud800', 'é'));
+  const src = JSON.stringify(pick(random, 'c1', 'c2', 'n1', '__proto__', '\ud800', 'é'));
   return `{"src":${src},"dest":"n1","body":{${members.join(',')}}}`;
 }

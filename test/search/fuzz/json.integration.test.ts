@@ -14,7 +14,6 @@ import {
   type Json,
   maxJsonDepth,
   parseJson,
-  stringifyJson,
 } from '../../../src/machine/json.ts';
 import { deepText, jsonText, pick, withProbability } from './generators.ts';
 import { fuzz } from './harness.ts';
@@ -50,7 +49,7 @@ fuzz<string>({
     assert.ok(nestingOf(value) <= maxJsonDepth, 'nesting beyond maxJsonDepth must be rejected');
     compare(value, reference.value);
 
-    const written = stringifyJson(value);
+    const written = JSON.stringify(value);
     assert.doesNotMatch(written, /[\n\r]/, 'the output must be a single line');
     const rounded = JSON.stringify(reference.value);
     assert.equal(

@@ -4,7 +4,7 @@
  */
 
 import assert from 'node:assert/strict';
-import { type Json, parseJson, stringifyJson } from '../../../src/machine/json.ts';
+import { type Json, parseJson } from '../../../src/machine/json.ts';
 import { RpcError } from '../../../src/maelstrom/errors.ts';
 import type { Body } from '../../../src/maelstrom/message.ts';
 import { nextFraction, type Random } from '../../../src/raft/index.ts';
@@ -33,7 +33,7 @@ function commandsOf(random: Random, { randomOperation }: MachineFixture, count: 
 
 /** Returns the value after a round trip through serialization. */
 function roundTrip(value: unknown): Json {
-  return parseJson(stringifyJson(value) ?? 'null');
+  return parseJson(JSON.stringify(value) ?? 'null');
 }
 
 /** Returns the result of `parse`, or null if it throws a TypeError with a message. */
@@ -197,7 +197,7 @@ fuzz<Request>({
   generate(random) {
     const [workload, body] = pick(random, ...bodies);
     const mutated = mutateAnywhere(random, body) as Body | null;
-    const text = stringifyJson(mutated) ?? 'null';
+    const text = JSON.stringify(mutated) ?? 'null';
     const withValue = text.replace(/5|null/, () => jsonText(random, 3));
     return { workload, type: body.type, text: withProbability(random, 0.5) ? text : withValue };
   },
@@ -212,7 +212,7 @@ fuzz<Request>({
       if (operation.kind === 'nothing') return;
       const machine = workload.machine.create();
       if (operation.kind !== 'command') {
-        return void stringifyJson(request.toReply(machine.query(operation.query), body));
+        return void JSON.stringify(request.toReply(machine.query(operation.query), body));
       }
       const command = workload.machine.parseCommand(roundTrip(operation.command));
       assert.deepEqual(command, operation.command, 'the command must round-trip');

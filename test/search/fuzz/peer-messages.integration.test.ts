@@ -1,7 +1,7 @@
 /** Fuzzes the validating parser for messages between replicas. */
 
 import assert from 'node:assert/strict';
-import { parseJson, stringifyJson } from '../../../src/machine/json.ts';
+import { parseJson } from '../../../src/machine/json.ts';
 import { asNodeId, parseMessage } from '../../../src/raft/index.ts';
 import { FieldFault, type Fields } from '../../../src/raft/parsing/fields.ts';
 import {
@@ -24,7 +24,7 @@ function parse(kind: PeerMessageKind, fields: Fields): Message {
 
 /** Returns a message's fields after a round trip through serialization. */
 function roundTrip(message: Message): Fields {
-  return parseJson(stringifyJson(peerMessageFields(message))) as Fields;
+  return parseJson(JSON.stringify(peerMessageFields(message))) as Fields;
 }
 
 function messageOf({ kind, fields }: GeneratedMessage): Message {

@@ -7,7 +7,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
-import { parseJson, stringifyJson } from '../../../src/machine/json.ts';
+import { parseJson } from '../../../src/machine/json.ts';
 import type { Body } from '../../../src/maelstrom/message.ts';
 import { parsePackets } from '../../../src/maelstrom/transport/peer-packets.ts';
 import { createRandom, type Fields, nextInteger, type Random } from '../../../src/raft/index.ts';
@@ -54,7 +54,7 @@ function peerLine(random: Random, term: number): string {
 }
 
 function lineOf(src: string, body: object): string {
-  return `${stringifyJson({ src, dest: 'n1', body })}\n`;
+  return `${JSON.stringify({ src, dest: 'n1', body })}\n`;
 }
 
 function clientLine(random: Random, at: number): string {

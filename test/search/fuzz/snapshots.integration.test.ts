@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict';
 import { TransientMap } from '../../../src/common/transient-map.ts';
-import { isJsonObject, type Json, parseJson, stringifyJson } from '../../../src/machine/json.ts';
+import { isJsonObject, type Json, parseJson } from '../../../src/machine/json.ts';
 import {
   KeyValueMachine,
   type KeyValueResult,
@@ -108,7 +108,7 @@ fuzz<Uint8Array>({
 });
 
 function isJsonValue(value: Json): boolean {
-  return isJsonObject(value) || stringifyJson(value) !== undefined;
+  return isJsonObject(value) || JSON.stringify(value) !== undefined;
 }
 
 /** Generates a snapshot with random sessions, cached results and inner state. */

@@ -1,6 +1,7 @@
 /**
  * A lossless JSON reader. `JSON.parse` rounds numbers to doubles, and silently keeps only the
- * last of repeated members. A checker that compares values must do neither.
+ * last of repeated members. A checker that compares values must do neither. It shares no code with the
+ * nodes' reader, src/machine/json.ts, so that it notices if that one confuses two values.
  */
 
 import { canonicalDecimal } from './decimal.ts';

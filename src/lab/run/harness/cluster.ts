@@ -1,7 +1,6 @@
 /** Manages the node processes of one harness run: starts, kills, pauses, restarts and stops them. */
 
 import { join } from 'node:path';
-import { type Json, stringifyJson } from '../../../machine/json.ts';
 import type { Clock } from '../../../replica/index.ts';
 import type { Processes } from '../../model/faults/nemesis.ts';
 import type { NodeStatus } from '../../model/history/fault-periods.ts';
@@ -300,7 +299,7 @@ ${output}`),
     if (reply.type !== 'init_ok') {
       const output = describeStderr(member.process.recentOutput);
       throw new ClusterFailure(
-        `node ${name} answered init with ${stringifyJson(reply as Json)} instead of init_ok\n${output}`,
+        `node ${name} answered init with ${JSON.stringify(reply)} instead of init_ok\n${output}`,
       );
     }
     member.state = 'up';

@@ -1,6 +1,6 @@
 /** Checks the envelope of a message that a node has printed, and advises on a line that is not a valid message. */
 
-import { isJsonObject, type Json, stringifyJson } from '../../../machine/json.ts';
+import { isJsonObject, type Json } from '../../../machine/json.ts';
 import { excerpt } from '../../check/wire/wire-line.ts';
 import { tryParse } from './unanswered.ts';
 
@@ -22,7 +22,7 @@ export function envelopeProblem(value: Json): string | null {
 
 function wrongType(name: string, value: Json | undefined, expected: string): string {
   if (value === undefined) return `${name} is missing`;
-  return `${name} is ${excerpt(stringifyJson(value), 40)}, which is not ${expected}`;
+  return `${name} is ${excerpt(JSON.stringify(value), 40)}, which is not ${expected}`;
 }
 
 /** Says how to fix a line that was rejected. Only a line that was not meant as a message belongs on stderr. */

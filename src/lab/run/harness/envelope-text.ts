@@ -1,6 +1,5 @@
 /** Serializes the harness's network messages to JSON, with caching. */
 
-import { stringifyJson } from '../../../machine/json.ts';
 import type { Envelope } from '../../model/network/maelstrom-network.ts';
 
 /**
@@ -9,6 +8,6 @@ import type { Envelope } from '../../model/network/maelstrom-network.ts';
  */
 export function textOf(envelope: Envelope): string {
   const { src, dest, body } = envelope.message;
-  if (envelope.text === '') envelope.text = stringifyJson({ src, dest, body }).slice(1);
+  if (envelope.text === '') envelope.text = JSON.stringify({ src, dest, body }).slice(1);
   return envelope.text;
 }

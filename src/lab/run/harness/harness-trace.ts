@@ -3,7 +3,6 @@
  * are relative to the first client request. Earlier events are buffered until then, and have negative times.
  */
 
-import { type Json, stringifyJson } from '../../../machine/json.ts';
 import type { Body } from '../../../maelstrom/message.ts';
 import { encodeHeader, jsonOf, roundMs } from '../../../observe/trace/encode.ts';
 import {
@@ -154,7 +153,7 @@ function serializeEvent(event: Happening): string {
 function shortJson(value: unknown): string {
   if (typeof value === 'number' || value === null) return String(value);
   if (Array.isArray(value)) return `[${value.map(shortJson).join(',')}]`;
-  return stringifyJson(value as Json);
+  return JSON.stringify(value);
 }
 
 /** Serializes a network event, reusing the already serialized message body. */

@@ -8,7 +8,7 @@
 import { resolve } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { messageOf } from '../../../common/message-of.ts';
-import { type Json, stringifyJson } from '../../../machine/json.ts';
+import type { Json } from '../../../machine/json.ts';
 import type { Body } from '../../../maelstrom/message.ts';
 import { removeRun } from '../../../maelstrom/quirks/run-data.ts';
 import { samplesFolder } from '../../../observe/samples/sample.ts';
@@ -497,7 +497,7 @@ function* asFinal(operations: Iterable<ClientOperation>): Generator<ClientOperat
 }
 
 function* linesOf(events: readonly HistoryEvent[]): Generator<string, void, undefined> {
-  for (const event of events) yield stringifyJson(event);
+  for (const event of events) yield JSON.stringify(event);
 }
 
 /** Returns the run's settings for the trace header. */

@@ -12,7 +12,7 @@
  * A request of a type that a service does not know gets no reply.
  */
 
-import { canonicalJson, type Json, stringifyJson } from '../../../machine/json.ts';
+import { canonicalJson, type Json } from '../../../machine/json.ts';
 import { errorCodes } from '../../../maelstrom/errors.ts';
 import type { Body } from '../../../maelstrom/message.ts';
 import { nextInteger, type Random } from '../../../raft/index.ts';
@@ -149,7 +149,7 @@ function perform(
         return { stored, reply: keyDoesNotExist };
       }
       if (stored !== undefined && !isSame(stored, { value: from })) {
-        const text = `current value ${stringifyJson(stored.value)} is not ${stringifyJson(from)}`;
+        const text = `current value ${JSON.stringify(stored.value)} is not ${JSON.stringify(from)}`;
         return { stored, reply: { type: 'error', code: errorCodes.preconditionFailed, text } };
       }
       return { stored: { value: to }, reply: { type: 'cas_ok' } };

@@ -1,6 +1,6 @@
 /** Examines a node's recent output to explain why it did not answer a request. */
 
-import { isJsonObject, type Json, parseJson, stringifyJson } from '../../../machine/json.ts';
+import { isJsonObject, type Json, parseJson } from '../../../machine/json.ts';
 
 /** The latest output of a process. */
 export interface RecentOutput {
@@ -63,13 +63,13 @@ function replyProblem({ client, type, msgId }: SentRequest, line: string): strin
   const isOfType = body['type'] === `${type}_ok`;
   if (!isForClient && !isOfType) return null;
   if (!isForClient) {
-    return `its dest is ${stringifyJson(message['dest'] ?? null)}, although the request came from ${client}`;
+    return `its dest is ${JSON.stringify(message['dest'] ?? null)}, although the request came from ${client}`;
   }
   const { in_reply_to: inReplyTo } = body;
   const requirement = `in_reply_to must be the number ${msgId}, the msg_id of the request`;
   return inReplyTo === undefined
     ? requirement
-    : `${requirement}, but is ${stringifyJson(inReplyTo)}`;
+    : `${requirement}, but is ${JSON.stringify(inReplyTo)}`;
 }
 
 export function tryParse(line: string): Json {

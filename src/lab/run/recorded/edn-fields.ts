@@ -49,7 +49,7 @@ function atomOf(text: string): Json {
   if (text === 'true' || text === 'false') return text === 'true';
   const number = Number(text);
   if (String(number) === text) return number;
-  return /^-?\d+(\.\d+)?(e-?\d+)?$/.test(text) ? new ExactNumber(text) : text;
+  return /^-?(0|[1-9]\d*)(\.\d+)?(e-?\d+)?$/.test(text) ? new ExactNumber(text) : text;
 }
 
 function nameOf(form: Edn): string {

@@ -1,12 +1,6 @@
 /** Parses a history of any workload and format into the test harness's events. */
 
-import {
-  ExactNumber,
-  isJsonObject,
-  type Json,
-  parseJson,
-  stringifyJson,
-} from '../../../machine/json.ts';
+import { ExactNumber, isJsonObject, type Json, parseJson } from '../../../machine/json.ts';
 import type { Edn } from '../../check/checker/edn.ts';
 import { normalizeName } from '../../check/checker/event-fields.ts';
 import { EventOrder } from '../../check/checker/event-order.ts';
@@ -217,7 +211,7 @@ function numberIn(value: Json | undefined): number | undefined {
 /** Returns an event's `process` field (a number or a name) as a string, or null if it is missing. */
 function processIn({ process = null }: EventFields, line: number): string | null {
   if (process === null || typeof process === 'string') return process;
-  if (typeof process === 'number' || process instanceof ExactNumber) return stringifyJson(process);
+  if (typeof process === 'number' || process instanceof ExactNumber) return JSON.stringify(process);
   throw new MalformedHistory(line, `process is ${show(process)}, neither a number nor a name`);
 }
 
@@ -237,7 +231,7 @@ function enumFieldOf<Word extends string>(
 
 /** Formats a value for an error message, truncated to 40 characters. */
 function show(json: Json): string {
-  const text = stringifyJson(json);
+  const text = JSON.stringify(json);
   return text.length <= 40 ? text : `${text.slice(0, 39)}…`;
 }
 

@@ -1,6 +1,6 @@
 /** Converts the record of a run to the input of its report. */
 
-import { type Json, stringifyJson } from '../../../machine/json.ts';
+import type { Json } from '../../../machine/json.ts';
 import type { NodeLane } from '../../../observe/pages/timeline.ts';
 import type { Link, ReportInput, ReportOperation } from '../pages/report/input.ts';
 import { clusterOfRun } from './cluster-of-run.ts';
@@ -102,7 +102,7 @@ function describeError(error: Json): string {
 }
 
 function show(value: Json): string {
-  return stringifyJson(value);
+  return JSON.stringify(value);
 }
 
 function openOperations({ statistics, operations }: RunRecord): string[] {

@@ -1,6 +1,6 @@
 /** Runs the `bin/lin-kv` node in the simulator, with its Maelstrom protocol layer and Maelstrom's lin-kv workload. */
 
-import { parseJson, stringifyJson } from '../../../machine/json.ts';
+import { parseJson } from '../../../machine/json.ts';
 import type { KeyValueMachine } from '../../../machine/key-value.ts';
 import { type LoggedCommand, loggedCommandFormat, serveLinKv } from '../../../maelstrom/lin-kv.ts';
 import type { Body } from '../../../maelstrom/message.ts';
@@ -26,7 +26,7 @@ export const linKvSystem: System<LoggedCommand, Operation, Completion, Body> = {
   createClients,
   // Commands have no unique ID, because clients often send identical ones.
   idOf: () => null,
-  copy: (body) => parseJson(stringifyJson(body)) as unknown as Body,
+  copy: (body) => parseJson(JSON.stringify(body)) as unknown as Body,
   // Some messages must not be duplicated: one copy could be rejected while the other takes effect. See `Transport`.
   mayDuplicate: mayArriveTwice,
 };
@@ -82,7 +82,7 @@ class LinKvProcess implements NodeProcess<Body> {
   machineState(): string {
     const items = this.#machine?.snapshot() ?? [];
     const sessionState = Buffer.from(this.#sessions?.snapshot() ?? []).toString('latin1');
-    return [...items.map((item) => stringifyJson(item)), sessionState].join('\n');
+    return [...items.map((item) => JSON.stringify(item)), sessionState].join('\n');
   }
 
   receive(message: { readonly src: string; readonly dest: string; readonly body: Body }): void {

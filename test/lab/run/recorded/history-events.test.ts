@@ -4,7 +4,6 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { History } from '../../../../src/lab/model/history/history.ts';
 import { readHistoryEvents } from '../../../../src/lab/run/recorded/history-events.ts';
-import { stringifyJson } from '../../../../src/machine/json.ts';
 
 const functions = ['add', 'read'];
 
@@ -17,7 +16,7 @@ test('a recorded history is read back unchanged', () => {
   history.complete(3, 0, add, { type: 'info', error: 'net-timeout' });
   history.invoke(4, 3, read);
   history.complete(5, 3, read, { type: 'ok', value: [1, null] });
-  const lines = history.events.map((event) => stringifyJson(event));
+  const lines = history.events.map((event) => JSON.stringify(event));
   const again = readHistoryEvents([...lines, '', ''].join('\n'), functions);
   assert.deepEqual(again.events, history.events);
   assert.deepEqual(again.lines, [1, 2, 3, 4, 5]);

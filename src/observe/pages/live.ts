@@ -48,11 +48,10 @@ footer { margin: 2rem 0 1rem; font-size: .85rem; color: var(--soft); }
 `;
 
 const linkKeys = [
-  ['solid var(--leader)', 'replicating'],
-  ['dashed var(--pre-candidate)', 'probing'],
+  ['solid var(--accent)', 'replicating'],
+  ['solid var(--pre-candidate)', 'probing'],
   ['solid var(--learner)', 'sending a snapshot'],
   ['dashed var(--down)', 'unreachable'],
-  ['dotted var(--line)', 'unknown to this node'],
 ]
   .map(
     ([line, label]) => `<span><i style="width:1.4em;border-bottom:3px ${line}"></i>${label}</span>`,
@@ -69,7 +68,7 @@ const body = `
 <section class="columns">
 <div><h2>The cluster, as this node sees it</h2><svg id="cluster" role="img"
   aria-label="Members and their links"></svg>
-<p class="legend"><span>double ring: this node</span>${linkKeys}<span>−3: three entries behind</span></p>
+<p class="legend"><span>double ring: this node</span>${linkKeys}<span>no line: unknown to this node</span><span>−3: three entries behind</span></p>
 <p class="soft" id="sight"></p></div>
 <div><h2>Current activity</h2><ul id="explanation"></ul>
 <h2>Health</h2><ul id="checks"></ul></div>

@@ -1,5 +1,5 @@
 /**
- * The CSS that all pages share. Each node role, operation outcome and fault kind has the same colour on every page.
+ * The CSS that all pages share. Each role, term, outcome and fault kind has the same colour on every page.
  * Colours that appear side by side differ mostly in lightness, so that colour-blind users can distinguish them (checked
  * by test/observe/pages/theme.test.ts).
  */
@@ -11,14 +11,18 @@ export const theme = `
   --leader: #0f6b55; --follower: #8592a3; --pre-candidate: #e0ab0a; --candidate: #cf6a1c;
   --learner: #8460c4; --down: #c23b3b;
   --ok: #0f6b55; --fail: #c93f9b; --info: #e0562f; --missed: #6a3fd0;
-  --partition: #232a35; --kill: #d3657e; --pause: #4466cc; --other-fault: #8fa3a3; }
+  --partition: #232a35; --kill: #d3657e; --pause: #4466cc; --other-fault: #8fa3a3;
+  --series-0: #1f64c8; --series-1: #0f7a60; --series-2: #b85a10; --series-3: #7d55c7;
+  --series-4: #7d7200; --series-5: #b83a88; --series-6: #087a96; --series-7: #6e5546; }
 @media (prefers-color-scheme: dark) { :root {
   --paper: #12161b; --panel: #1a2027; --ink: #e4e8ee; --soft: #98a2af; --line: #2b333d;
   --accent: #74a9ff; --mark: #4a3f14;
   --leader: #5cc9a0; --follower: #66758a; --pre-candidate: #f2c230; --candidate: #dc7a24;
   --learner: #ad8cf0; --down: #ec6f6f;
   --ok: #5cc9a0; --fail: #d257ae; --info: #ff6a50; --missed: #b79bff;
-  --partition: #d5dde8; --kill: #b04d66; --pause: #6d84ea; --other-fault: #6a7c7c; } }
+  --partition: #d5dde8; --kill: #b04d66; --pause: #6d84ea; --other-fault: #6a7c7c;
+  --series-0: #74a9ff; --series-1: #5cc9a0; --series-2: #f09a4c; --series-3: #b79bff;
+  --series-4: #d6c84a; --series-5: #ee86c4; --series-6: #58cde6; --series-7: #c4a893; } }
 * { box-sizing: border-box; }
 body { font: 15px/1.5 system-ui, sans-serif; color: var(--ink); background: var(--paper);
   max-width: 1080px; margin: 1.5rem auto; padding: 0 1rem; }

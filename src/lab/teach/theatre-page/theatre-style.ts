@@ -1,11 +1,8 @@
-/** The stylesheet of the theatre page, including a colour palette for Raft terms. */
+/** The stylesheet of the theatre page. */
 
 export const theatreStyle = `
-:root { --term-0: #6b7a8c; --term-1: #3d6fd1; --term-2: #0f8b8d; --term-3: #b8790c; --term-4: #a8449b;
-  --term-5: #5f8a2a; --term-6: #c2542d; --term-7: #7457c9; --shade: rgb(20 30 50 / .08); }
-@media (prefers-color-scheme: dark) { :root {
-  --term-0: #8b98a9; --term-1: #7aa5ff; --term-2: #3fc0bd; --term-3: #e0ab4a; --term-4: #dd85d2;
-  --term-5: #9dcb5e; --term-6: #f0906a; --term-7: #ad97f5; --shade: rgb(0 0 0 / .35); } }
+:root { --shade: rgb(20 30 50 / .08); }
+@media (prefers-color-scheme: dark) { :root { --shade: rgb(0 0 0 / .35); } }
 html { overscroll-behavior-x: none; }
 body { max-width: 1500px; margin: 0 auto; padding: .9rem 1.2rem 4.4rem; height: 100vh;
   min-height: 560px; display: flex; flex-direction: column; }
@@ -46,36 +43,25 @@ main { display: grid; grid-template-columns: minmax(0, 1fr) 25rem; gap: 1.1rem; 
 #notice { position: absolute; right: .9rem; bottom: .5rem; margin: 0; font-size: .85rem; }
 .wire { stroke: var(--line); stroke-width: 1.5; } .hit { stroke: transparent; stroke-width: 14; }
 .link { cursor: pointer; } .link:hover .wire { stroke: var(--accent); }
-.link.cut .wire { stroke: var(--down); stroke-dasharray: 3 6; }
-.link.half-cut .wire { stroke: var(--down); stroke-dasharray: 10 4; opacity: .6; }
+.link.cut:not(:hover) .wire { stroke: none; }
 .link.doomed .wire { stroke: var(--down); stroke-width: 3; }
-.scissors circle { fill: var(--panel); stroke: var(--down); stroke-width: 1.5; }
-.scissors path, .loss { stroke: var(--down); stroke-width: 2.2; fill: none; }
-.loss { stroke-width: 3; }
+.loss { stroke: var(--down); stroke-width: 3; fill: none; }
 .stroke { stroke: var(--down); stroke-width: 2.5; stroke-dasharray: 7 5; pointer-events: none; }
 .node { cursor: pointer; --role: var(--follower); } .node:focus, .envelope:focus { outline: none; }
 .node text { text-anchor: middle; fill: var(--ink); pointer-events: none; }
 .node.leader { --role: var(--leader); } .node.candidate { --role: var(--candidate); }
 .node.preCandidate { --role: var(--pre-candidate); } .node.learner { --role: var(--learner); }
 .node.down, .node.halted { --role: var(--down); } .node.outside { --role: var(--line); }
-.disc { fill: color-mix(in srgb, var(--role) 16%, var(--paper)); stroke: var(--role); stroke-width: 1.2; }
-.node.leader .disc { fill: color-mix(in srgb, var(--role) 30%, var(--paper)); }
-.node.outside .disc, .node.learner .disc { stroke-dasharray: 4 3; stroke-width: 2; }
-.track { fill: none; stroke: var(--line); stroke-width: 5; }
-.timer { fill: none; stroke: var(--role); stroke-width: 5; }
+.track { fill: none; stroke: var(--line); stroke-width: 4; }
+.timer { fill: none; stroke: var(--role); stroke-width: 4; }
 .timer.heartbeat { opacity: .75; }
 .chosen { fill: none; stroke: var(--accent); stroke-width: 2; }
 .node:focus-visible .disc { stroke: var(--accent); stroke-width: 3.5; }
-.node:hover .disc { stroke-width: 2.4; }
-.hatch { fill: url(#hatch); } .hatch-line { stroke: var(--down); stroke-width: 2; opacity: .55; }
-.emblem { fill: var(--role); } .node .mark { font-weight: 800; font-size: 17px; fill: var(--role); }
-.name { font-weight: 700; font-size: 17px; }
-.node .term { font-size: 12px; fill: var(--term); font-weight: 600; }
+.node:hover .disc { stroke: var(--accent); }
 .node .role { font-size: 13px; font-weight: 600; paint-order: stroke; stroke: var(--panel);
   stroke-width: 4; stroke-linejoin: round; }
 .node .more { font-size: 11.5px; fill: var(--soft); paint-order: stroke; stroke: var(--panel);
   stroke-width: 4; stroke-linejoin: round; }
-.node.down .name, .node.down .term { opacity: .75; }
 .disk path, .disk ellipse { fill: var(--paper); stroke: var(--soft); stroke-width: 1.3; }
 .disk.waiting path, .disk.waiting ellipse { fill: var(--mark); stroke: var(--candidate); }
 .node .disk text, .node .reads text { font-size: 10px; font-weight: 700; }
@@ -86,7 +72,6 @@ main { display: grid; grid-template-columns: minmax(0, 1fr) 25rem; gap: 1.1rem; 
 .envelope text { text-anchor: middle; font-size: 11.5px; font-weight: 600; fill: var(--ink); }
 .envelope.held rect { stroke-dasharray: 3 2; }
 .envelope:focus-visible rect, .envelope:hover rect { stroke-width: 3; }
-.small .name { font-size: 14px; } .small .node .term { font-size: 10.5px; }
 .small .node .role { font-size: 11.5px; } .small .node .more { font-size: 10.5px; }
 .small .envelope text { font-size: 10.5px; }
 .sky { pointer-events: none; }
@@ -104,17 +89,17 @@ main { display: grid; grid-template-columns: minmax(0, 1fr) 25rem; gap: 1.1rem; 
 .dot.preCandidate { background: var(--pre-candidate); } .dot.learner { background: var(--learner); }
 .dot.down, .dot.halted { background: repeating-linear-gradient(45deg, var(--down) 0 2px, transparent 2px 4px); }
 .dot.outside { background: none; border: 1px dashed var(--soft); }
-.cell { position: relative; grid-row: 1; height: 2.1rem; border: 1.5px solid var(--term);
-  border-radius: .3rem; background: color-mix(in srgb, var(--term) 9%, var(--paper)); text-align: center;
+.cell { position: relative; grid-row: 1; height: 2.1rem; border: 1.5px dashed var(--term);
+  border-radius: .2rem; background: color-mix(in srgb, var(--term) 20%, var(--paper)); text-align: center;
   display: flex; flex-direction: column; justify-content: center; line-height: 1.05; overflow: hidden; }
 .log-row .cell[data-index] { cursor: help; }
 .cell b { font-size: .85rem; font-weight: 600; overflow: hidden; text-overflow: ellipsis;
   white-space: nowrap; padding: 0 2px; }
 .cell small { font-size: .68rem; color: var(--soft); }
-.cell.committed { background: color-mix(in srgb, var(--term) 38%, var(--paper)); }
-.cell.committed small { color: var(--ink); }
-.cell.applied { box-shadow: inset 0 -4px 0 var(--term); }
-.cell.not-durable { border-style: dashed; background: none; }
+.cell.committed { background: var(--term); color: var(--paper); border-style: solid; }
+.cell.committed small { color: inherit; }
+.cell.applied { box-shadow: inset 0 -4px 0 var(--ink); }
+.cell.not-durable { border-style: dotted; background: none; color: var(--ink); }
 .cell.noop b { font-weight: 400; font-style: italic; font-size: .76rem; }
 .cell.membership { border-radius: 1rem; } .cell.membership b { font-size: .68rem; }
 .cell.snapshot { --term: var(--soft); border-style: double; border-width: 3px; background: var(--panel); }
@@ -125,7 +110,7 @@ main { display: grid; grid-template-columns: minmax(0, 1fr) 25rem; gap: 1.1rem; 
 .key { font-size: .85rem; margin-top: .5rem; } .key ul { list-style: none; margin: .4rem 0; padding: 0;
   display: grid; grid-template-columns: repeat(auto-fit, minmax(17rem, 1fr)); gap: .35rem 1rem; }
 .key summary { color: var(--soft); cursor: pointer; }
-.cell.sample { display: inline-flex; min-width: 2rem; padding: 0 .3rem; height: 1.5rem; vertical-align: middle; --term: var(--term-1); }
+.cell.sample { display: inline-flex; min-width: 2rem; padding: 0 .3rem; height: 1.5rem; vertical-align: middle; --term: var(--series-1); }
 .ring, .hatched { display: inline-block; width: 1.1rem; height: 1.1rem; border-radius: 50%; vertical-align: middle; }
 .ring { border: 3px solid var(--follower); border-right-color: var(--line); }
 .hatched { background: repeating-linear-gradient(45deg, var(--down) 0 2px, transparent 2px 5px);

@@ -1,8 +1,9 @@
 /** The view of the cluster: nodes on a ring, the links between them, and the messages in flight. */
 
-import { type Child, replace, svg } from './dom.ts';
+import { hatchings, linkShape } from '../../../observe/pages/browser/parts/ring.ts';
+import { type Child, group, replace, svg, termStyle } from './dom.ts';
 import { drawNode } from './draw-node.ts';
-import { type Geometry, layOutNodes, type Point, pointOnLink, positionOf } from './geometry.ts';
+import { type Geometry, layOutNodes, type Point, positionOf } from './geometry.ts';
 import { describe, shortName } from './labels.ts';
 import { envelopeSize, layOutMessages } from './message-layout.ts';
 import { emptyViewModel, type MessageViewModel, type ViewModel } from './view-model.ts';
@@ -18,7 +19,7 @@ export class ClusterView {
 
   constructor(root: SVGSVGElement) {
     this.svg = root;
-    root.append(patterns(), this.#staticLayer, this.animationLayer);
+    root.append(group([hatchings]), this.#staticLayer, this.animationLayer);
     new ResizeObserver(() => this.#draw()).observe(root.parentElement ?? root);
   }
 
@@ -97,80 +98,29 @@ export class ClusterView {
   }
 }
 
-function patterns(): SVGElement {
-  return svg(
-    'defs',
-    {},
-    svg(
-      'pattern',
-      {
-        id: 'hatch',
-        width: 7,
-        height: 7,
-        patternUnits: 'userSpaceOnUse',
-        patternTransform: 'rotate(45)',
-      },
-      svg('line', { class: 'hatch-line', x1: 0, y1: 0, x2: 0, y2: 7 }),
-    ),
-  );
-}
-
 function drawLinks(geometry: Geometry, cuts: readonly string[]): Child {
   const ids = [...geometry.positions.keys()];
-  return ids.flatMap((a, at) =>
-    ids.slice(at + 1).map((b) => {
-      const cutDirections = [
-        [a, b],
-        [b, a],
-      ].filter(([from, to]) => cuts.includes(`${from}>${to}`));
-      return drawLink(geometry, a, b, cutDirections);
-    }),
-  );
+  return ids.flatMap((a, at) => ids.slice(at + 1).map((b) => drawLink(geometry, a, b, cuts)));
 }
 
-function drawLink(
-  geometry: Geometry,
-  a: string,
-  b: string,
-  cutDirections: readonly (readonly string[])[],
-): Child {
+function drawLink(geometry: Geometry, a: string, b: string, cuts: readonly string[]): Child {
   const [from, to] = [positionOf(geometry, a), positionOf(geometry, b)];
   const line = { x1: from.x, y1: from.y, x2: to.x, y2: to.y };
-  const status =
-    cutDirections.length === 2
-      ? 'cut'
-      : cutDirections.length === 1
-        ? `cut from ${cutDirections[0]?.[0]} to ${cutDirections[0]?.[1]}`
-        : 'up';
-  const middle = { x: (from.x + to.x) / 2, y: (from.y + to.y) / 2 };
-  const oneWayMarker =
-    cutDirections.length === 1
-      ? pointOnLink(geometry, cutDirections[0]?.[0] ?? a, cutDirections[0]?.[1] ?? b, 0.72)
-      : null;
-  const cutMarkers =
-    cutDirections.length === 2 ? [middle] : oneWayMarker === null ? [] : [oneWayMarker];
+  const directions = [
+    { name: `${a}>${b}`, text: `cut from ${a} to ${b}`, shape: linkShape(from, to, 'cut', {}) },
+    { name: `${b}>${a}`, text: `cut from ${b} to ${a}`, shape: linkShape(to, from, 'cut', {}) },
+  ].filter(({ name }) => cuts.includes(name));
+  const isCut = directions.length === 2;
   return svg(
     'g',
     {
-      class:
-        cutDirections.length === 2
-          ? 'link cut'
-          : cutDirections.length === 1
-            ? 'link half-cut'
-            : 'link',
+      class: isCut ? 'link cut' : 'link',
       'data-link': `${a} ${b}`,
-      'data-tip': `the link between ${a} and ${b} is ${status}`,
+      'data-tip': `the link between ${a} and ${b} is ${isCut ? 'cut' : (directions[0]?.text ?? 'up')}`,
     },
     svg('line', { class: 'wire', ...line }),
     svg('line', { class: 'hit', ...line }),
-    cutMarkers.map(({ x, y }) =>
-      svg(
-        'g',
-        { class: 'scissors' },
-        svg('circle', { cx: x, cy: y, r: 8 }),
-        svg('path', { d: `M${x - 4},${y - 4} l8,8 m0,-8 l-8,8` }),
-      ),
-    ),
+    group(directions.map(({ shape }) => shape)),
   );
 }
 
@@ -202,7 +152,7 @@ export function drawEnvelope(
       tabindex: 0,
       'aria-label': `${message.kind} from ${message.from} to ${message.to}, ${message.fields}`,
       transform: `translate(${x.toFixed(1)} ${y.toFixed(1)})`,
-      style: `--term: var(--term-${message.term % 8})`,
+      style: termStyle(message.term),
     },
     svg('rect', { x: -width / 2, y: -height / 2, width, height, rx: 5 }),
     svg('text', { y: height * 0.19 }, text),

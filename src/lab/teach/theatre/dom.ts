@@ -1,5 +1,8 @@
 /** Helpers that create and update DOM elements. */
 
+import { draw, type Shape } from '../../../observe/pages/browser/parts/shapes.ts';
+import { seriesColour } from '../../../observe/pages/timeline.ts';
+
 type Attributes = { readonly [name: string]: string | number | boolean | null };
 export type Child = Node | string | null | readonly Child[];
 
@@ -42,6 +45,16 @@ export function svg<K extends keyof SVGElementTagNameMap>(
   const element = document.createElementNS('http://www.w3.org/2000/svg', name);
   return fill(element, attributes, children);
 }
+
+/** Creates an SVG group from the shapes that all pages share. */
+export function group(shapes: readonly Shape[], attributes: Attributes = {}): SVGGElement {
+  const element = svg('g', attributes);
+  draw(element, shapes);
+  return element;
+}
+
+/** The style that gives an element the colour of a term. */
+export const termStyle = (term: number): string => `--term: var(--${seriesColour(term)})`;
 
 /** Creates a button with a click handler. */
 export function button(

@@ -1,6 +1,7 @@
 /** Draws a node in the cluster view. */
 
-import { type Child, svg } from './dom.ts';
+import { type Disc, discShape } from '../../../observe/pages/browser/parts/ring.ts';
+import { type Child, group, svg } from './dom.ts';
 import { type Geometry, type Point, positionOf } from './geometry.ts';
 import { describeNode, roleNames } from './labels.ts';
 import type { NodeViewModel } from './view-model.ts';
@@ -25,26 +26,9 @@ function timerRing(node: NodeViewModel, { x, y }: Point, radius: number): Child 
   return [track, ring];
 }
 
-/** Draws a symbol for the node's role, for users who cannot distinguish the role colours. */
-function roleIcon({ role }: NodeViewModel, { x, y }: Point, size: number): Child {
-  const at = (dx: number, dy: number) => `${x + dx * size},${y + dy * size}`;
-  if (role === 'leader') {
-    const points = [
-      at(-1, 0.6),
-      at(-1, -0.5),
-      at(-0.45, 0.05),
-      at(0, -0.75),
-      at(0.45, 0.05),
-      at(1, -0.5),
-      at(1, 0.6),
-    ];
-    return svg('polygon', { class: 'emblem', points: points.join(' ') });
-  }
-  if (role === 'candidate' || role === 'preCandidate') {
-    const mark = role === 'candidate' ? '!' : '?';
-    return svg('text', { class: 'emblem mark', x, y: y + size * 0.7 }, mark);
-  }
-  return null;
+function discOf({ id: name, role, term }: NodeViewModel): Disc {
+  if (role === 'down' || role === 'halted') return { name, role: 'none', term, absence: 'down' };
+  return { name, role: role === 'outside' ? 'none' : role, term, absence: null };
 }
 
 /** Draws a disk icon with the node's number of pending disk operations. */
@@ -94,7 +78,6 @@ export function drawNode(
   const position = positionOf(geometry, node.id);
   const { x, y } = position;
   const { radius, isSmall } = geometry;
-  const isOff = node.role === 'down' || node.role === 'halted';
   const below = y + radius + (isSmall ? 17 : 20);
   const line = isSmall ? 12 : 14;
   const second = secondLine(node);
@@ -110,15 +93,10 @@ export function drawNode(
       tabindex: 0,
       'aria-pressed': String(isSelected),
       'aria-label': describeNode(node),
-      style: `--term: var(--term-${node.term % 8})`,
     },
     isSelected ? svg('circle', { class: 'chosen', cx: x, cy: y, r: radius + 9 }) : null,
-    timerRing(node, position, radius + 3),
-    svg('circle', { class: 'disc', cx: x, cy: y, r: radius }),
-    isOff ? svg('circle', { class: 'hatch', cx: x, cy: y, r: radius }) : null,
-    roleIcon(node, { x, y: y - radius * 0.56 }, radius * 0.2),
-    svg('text', { class: 'name', x, y: y + radius * 0.08 }, node.id),
-    svg('text', { class: 'term', x, y: y + radius * 0.5 }, `term ${node.term}`),
+    timerRing(node, position, radius + 4),
+    group([discShape(discOf(node), radius)], { transform: `translate(${x} ${y})` }),
     svg('text', { class: 'role', x, y: below }, roleNames[node.role]),
     second === '' ? null : svg('text', { class: 'more', x, y: below + line }, second),
     diskIcon(node, { x: x + corner + 6, y: y - corner }),

@@ -1,5 +1,7 @@
 /** Positions in the cluster view: nodes on a ring, and messages on the lines between them. */
 
+import { type NodePosition, positionOnRing } from '../../../observe/pages/ring-layout.ts';
+
 export interface Point {
   readonly x: number;
   readonly y: number;
@@ -11,36 +13,29 @@ export interface Geometry {
   /** The radius of a node's disc. */
   readonly radius: number;
   readonly isSmall: boolean;
-  readonly positions: ReadonlyMap<string, Point>;
+  readonly positions: ReadonlyMap<string, NodePosition>;
 }
 
 /** Lays out the nodes on a ring, in a view of `width` by `height` pixels. */
 export function layOutNodes(ids: readonly string[], width: number, height: number): Geometry {
   const isSmall = width < 520 || height < 330;
-  const count = Math.max(ids.length, 1);
+  const count = ids.length;
   const scale = count > 5 ? 0.84 : 1;
   const radius = (isSmall ? 27 : 38) * scale;
-  const horizontalRadius = Math.min(width / 2 - radius - (isSmall ? 14 : 40), isSmall ? 220 : 340);
+  const halfWidth = Math.min(width / 2 - radius - (isSmall ? 14 : 40), isSmall ? 220 : 340);
   // Leave room for the label below each node, and for the invariant status line at the bottom.
   const top = radius + (isSmall ? 14 : 18);
   const bottom = height - radius - (isSmall ? 64 : 76);
-  const angles = ids.map((_, at) => (at / count) * 2 * Math.PI - Math.PI / 2);
-  const lowest = Math.max(0.5, ...angles.map(Math.sin));
-  const positions = new Map(
-    ids.map((id, at) => {
-      const angle = angles[at] ?? 0;
-      const fraction = (Math.sin(angle) + 1) / (lowest + 1);
-      return [
-        id,
-        { x: width / 2 + horizontalRadius * Math.cos(angle), y: top + fraction * (bottom - top) },
-      ];
-    }),
-  );
+  const ring = { count, radius, centreX: width / 2, halfWidth, top, bottom };
+  const positions = new Map(ids.map((id, at) => [id, positionOnRing(ring, at)]));
   return { width, height, radius, isSmall, positions };
 }
 
-export function positionOf({ positions, width, height }: Geometry, id: string): Point {
-  return positions.get(id) ?? { x: width / 2, y: height / 2 };
+export function positionOf(
+  { positions, width, height, radius }: Geometry,
+  id: string,
+): NodePosition {
+  return positions.get(id) ?? { x: width / 2, y: height / 2, angle: 0, radius };
 }
 
 /** Returns a point on a message's path. `fraction` is 0 at the sender's edge and 1 at the receiver's edge. */

@@ -1,6 +1,6 @@
 /** Draws the logs one below the other, aligned by index, as in the paper's Figure 7. */
 
-import { type Child, html, replace } from './dom.ts';
+import { type Child, html, replace, termStyle } from './dom.ts';
 import { roleNames } from './labels.ts';
 import {
   type EntryViewModel,
@@ -110,7 +110,7 @@ function logCell(
       'data-index': index,
       'data-key': `entry ${id} ${index}`,
       tabindex: isSelected ? 0 : null,
-      style: `${column(index, first)}; --term: var(--term-${term % 8})`,
+      style: `${column(index, first)}; ${termStyle(term)}`,
       'data-tip': `index ${index}, term ${term}: ${text || 'a command'}\n${state.join('\n')}`,
     },
     html('b', {}, labelOf(cell)),

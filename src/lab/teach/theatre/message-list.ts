@@ -2,7 +2,7 @@
 
 import { longOutcome } from './captions.ts';
 import { messageCommand } from './commands.ts';
-import { button, type Child, html, replace } from './dom.ts';
+import { button, type Child, html, replace, termStyle } from './dom.ts';
 import type { Act } from './node-panel.ts';
 import type { RequestViewModel, ViewModel } from './view-model.ts';
 
@@ -27,7 +27,7 @@ export function renderMessageList(root: HTMLElement, viewModel: ViewModel, act: 
           });
         return html(
           'li',
-          { style: `--term: var(--term-${term % 8})` },
+          { style: termStyle(term) },
           html('b', {}, `${from} → ${to} ${kind}`),
           html('code', {}, isHeld ? `${fields} (held)` : fields),
           html(

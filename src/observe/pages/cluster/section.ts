@@ -1,11 +1,6 @@
 /** The part of a page that shows the cluster at one moment. browser/cluster/moment-view.ts fills it. */
 
 export const momentStyle = `
-:root { --series-0: #1f64c8; --series-1: #0f7a60; --series-2: #b85a10; --series-3: #7d55c7;
-  --series-4: #7d7200; --series-5: #b83a88; --series-6: #087a96; --series-7: #6e5546; }
-@media (prefers-color-scheme: dark) { :root { --series-0: #74a9ff; --series-1: #5cc9a0;
-  --series-2: #f09a4c; --series-3: #b79bff; --series-4: #d6c84a; --series-5: #ee86c4;
-  --series-6: #58cde6; --series-7: #c4a893; } }
 #scrub { display: flex; align-items: center; gap: .8rem; margin: .4rem 0; }
 #scrub input { flex: 1; min-width: 0; padding: 0; accent-color: var(--accent); }
 #scrub output { min-width: 4.2rem; text-align: right; font-variant-numeric: tabular-nums; }
@@ -15,7 +10,7 @@ export const momentStyle = `
 #moment svg { display: block; width: 100%; }
 #moment svg text { font: 12px/1 system-ui, sans-serif; fill: var(--ink); text-anchor: middle; }
 #moment svg text.soft { fill: var(--soft); } #moment svg text.start { text-anchor: start; }
-#moment svg text.on { fill: var(--paper); } #moment svg text.on-bright { fill: var(--on-bright); }
+#moment svg text.on { fill: var(--paper); }
 #moment svg text.alarm { fill: var(--down); } #moment svg text.strong { font-weight: 650; }
 #moment svg text.small { font-size: 10px; }
 #story { list-style: none; margin: 0; padding: 0; max-height: 23rem; overflow-y: auto;

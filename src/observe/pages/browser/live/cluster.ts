@@ -1,73 +1,61 @@
 /** Draws the cluster's members, and this node's link to each of them. */
 
-import { formatCount, formatDuration, roleLabels, truncate } from '../../format.ts';
+import { formatCount, formatDuration, roleLabels } from '../../format.ts';
 import type { LiveMember, LivePeer, LiveStatus } from '../../live-status.ts';
+import { type NodePosition, positionOnRing } from '../../ring-layout.ts';
+import { type Disc, discShape, halo, hatchings, linkShape, outlineShape } from '../parts/ring.ts';
 import { type Shape, shape } from '../parts/shapes.ts';
 
 export const clusterHeight = 240;
 
-/** An outline that keeps text readable where a line crosses it. */
-const halo = { stroke: 'var(--paper)', 'stroke-width': 5, 'paint-order': 'stroke' };
-
-interface MemberPosition {
+interface MemberPosition extends NodePosition {
   readonly member: LiveMember;
-  readonly x: number;
-  readonly y: number;
 }
 
 export function clusterShapes(status: LiveStatus, width: number): Shape[] {
-  const { members } = status;
-  const memberCount = members.length;
-  const radius = memberCount > 12 ? 14 : memberCount > 7 ? 18 : 24;
-  const radiusX = Math.min(width / 2 - radius - 30, 190);
-  const angles = members.map((_, position) => (2 * Math.PI * position) / memberCount - Math.PI / 2);
-  const lowest = Math.max(...angles.map(Math.sin));
-  const [top, bottom] = [radius + 8, clusterHeight - radius - 30];
-  const places = members.map((member, position): MemberPosition => {
-    const angle = angles[position] ?? 0;
-    if (memberCount === 1) return { member, x: width / 2, y: (top + bottom) / 2 };
-    // Scale the ring vertically to fill the drawing.
-    const y = top + ((Math.sin(angle) + 1) / (lowest + 1)) * (bottom - top);
-    return { member, x: width / 2 + radiusX * Math.cos(angle), y };
-  });
-  const from = places.find(({ member }) => member.node === status.node);
-  const others = places.filter((place) => place !== from);
+  const count = status.members.length;
+  const radius = count > 12 ? 14 : count > 7 ? 18 : 24;
+  const ring = {
+    count,
+    radius,
+    centreX: width / 2,
+    halfWidth: Math.min(width / 2 - radius - 30, 190),
+    top: radius + 8,
+    bottom: clusterHeight - radius - 30,
+  };
+  const places = status.members.map((member, at) => ({ member, ...positionOnRing(ring, at) }));
+  const self = places.find(({ member }) => member.node === status.node);
+  const others = places.filter((place) => place !== self);
   return [
-    ...(from === undefined ? [] : others.flatMap((to) => linkShapes(status, from, to))),
-    ...places.map((place) => memberShape(status, place, radius)),
+    hatchings,
+    ...(self === undefined ? [] : others.flatMap((other) => linkShapes(status, self, other))),
+    ...places.map((place) => memberShape(status, place)),
   ];
 }
 
-/** Draws the link from this node to another. A link between two followers is shown as unknown. */
-function linkShapes(status: LiveStatus, from: MemberPosition, to: MemberPosition): Shape[] {
-  const { node } = to.member;
+/** Draws the link between this node and another, from the leader. A follower knows nothing of its other links. */
+function linkShapes(status: LiveStatus, self: MemberPosition, other: MemberPosition): Shape[] {
+  const { node } = other.member;
   const peer = status.peers.find((each) => each.node === node);
-  if (peer === undefined && status.leader !== node) {
-    return [line(from, to, { stroke: 'var(--line)', 'stroke-dasharray': '2 5' })];
+  if (peer === undefined) {
+    const tip = { 'data-tip': `${status.node} follows ${node}` };
+    return status.leader === node ? [linkShape(other, self, 'carrying', tip)] : [];
   }
-  const isSilent = peer !== undefined && peer.silentMs >= status.electionTimeoutMs;
-  const link = line(from, to, {
-    stroke: `var(--${isSilent ? 'down' : linkColour(peer)})`,
-    'stroke-width': 2.5,
-    ...(isSilent || peer?.mode === 'probe' ? { 'stroke-dasharray': '7 5' } : {}),
-    'data-tip': peer === undefined ? `${status.node} follows ${node}` : peerTip(status, peer),
+  const isSilent = peer.silentMs >= status.electionTimeoutMs;
+  const link = linkShape(self, other, isSilent ? 'cut' : 'carrying', {
+    stroke: `var(--${isSilent ? 'down' : modeColours[peer.mode]})`,
+    'data-tip': peerTip(status, peer),
   });
-  if (peer === undefined) return [link];
   const behind = status.marks.lastIndex - peer.matchIndex;
+  if (!isSilent && behind <= 0) return [link];
   const label = isSilent
     ? `unreachable for ${formatDuration(peer.silentMs)}`
-    : behind > 0
-      ? `−${formatCount(behind)}`
-      : '';
-  if (label === '') return [link];
-  const [x, y] = [(from.x + to.x) / 2, (from.y + to.y) / 2];
+    : `−${formatCount(behind)}`;
+  const [x, y] = [0.4 * self.x + 0.6 * other.x, 0.4 * self.y + 0.6 * other.y];
   return [link, shape('text', { x, y: y + 4, 'text-anchor': 'middle', ...halo }, label)];
 }
 
-function linkColour(peer: LivePeer | undefined): string {
-  if (peer === undefined || peer.mode === 'replicate') return 'leader';
-  return peer.mode === 'probe' ? 'pre-candidate' : 'learner';
-}
+const modeColours = { replicate: 'accent', probe: 'pre-candidate', snapshot: 'learner' } as const;
 
 export function peerTip({ marks }: LiveStatus, peer: LivePeer): string {
   const { node, mode, matchIndex, nextIndex, inflightAppends, silentMs } = peer;
@@ -84,49 +72,27 @@ export const modeLabels: { readonly [M in LivePeer['mode']]: string } = {
   snapshot: 'receiving a snapshot',
 };
 
-function line(a: MemberPosition, b: MemberPosition, attributes: Shape['attributes']): Shape {
-  return shape('line', { x1: a.x, y1: a.y, x2: b.x, y2: b.y, ...attributes });
-}
-
-function memberShape(status: LiveStatus, { member, x, y }: MemberPosition, radius: number): Shape {
+function memberShape(status: LiveStatus, { member, x, y, radius }: MemberPosition): Shape {
   const { node, part } = member;
   const isSelf = node === status.node;
-  const isLeader = node === status.leader;
-  const role = colourOf(status, member);
-  const colour = `var(--${role})`;
-  const isFilled = isSelf || isLeader;
-  const label = isSelf
-    ? `${roleLabels[status.role]}, this node`
-    : isLeader
-      ? 'leader'
-      : part === 'none'
-        ? ''
-        : part;
-  const name = truncate(node, 7);
+  const partText = node === status.leader ? 'leader' : part === 'none' ? '' : part;
+  const label = isSelf ? `${roleLabels[status.role]}, this node` : partText;
   return shape('g', { transform: `translate(${x} ${y})`, 'data-tip': memberTip(status, member) }, [
-    // The diagram shows this node's own view, and marks the node with a second ring.
-    shape('circle', {
-      r: radius + 4,
-      fill: 'var(--paper)',
-      stroke: isSelf ? colour : 'none',
-      'stroke-width': 1.5,
-    }),
-    shape('circle', {
-      r: radius,
-      fill: isFilled ? colour : 'var(--panel)',
-      stroke: colour,
-      'stroke-width': 2,
-      ...(part === 'outgoing' || part === 'none' ? { 'stroke-dasharray': '4 3' } : {}),
-    }),
-    shape('text', { class: isFilled ? `on ${role}` : '', y: 4, 'text-anchor': 'middle' }, name),
+    discShape(discOf(status, member), radius),
+    outlineShape(radius, { stroke: isSelf ? `var(--${roleColour(status)})` : 'none' }),
     shape('text', { class: 'soft', y: radius + 20, 'text-anchor': 'middle', ...halo }, label),
   ]);
 }
 
-function colourOf(status: LiveStatus, { node, part }: LiveMember): string {
-  if (node === status.node) return roleColour(status);
-  if (node === status.leader) return 'leader';
-  return part === 'learner' ? 'learner' : 'follower';
+/** This node knows only its own role, and the leader. */
+function discOf(status: LiveStatus, { node: name, part }: LiveMember): Disc {
+  const isSelf = name === status.node;
+  if (isSelf && status.haltReason !== null)
+    return { name, role: 'none', term: status.term, absence: 'down' };
+  const isLeader = name === status.leader;
+  const known = isSelf ? status.role : isLeader ? 'leader' : 'follower';
+  const role = known === 'follower' && (part === 'learner' || part === 'none') ? part : known;
+  return { name, role, term: isSelf || isLeader ? status.term : null, absence: null };
 }
 
 /** The CSS colour, and class, of this node's role. */

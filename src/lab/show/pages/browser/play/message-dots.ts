@@ -2,14 +2,12 @@
 
 import { pictureHeight, positionOf } from '../../../../../observe/pages/browser/cluster/picture.ts';
 import { element } from '../../../../../observe/pages/browser/parts/data.ts';
+import { cutFraction } from '../../../../../observe/pages/browser/parts/ring.ts';
 import { drawSvg, type Shape, shape } from '../../../../../observe/pages/browser/parts/shapes.ts';
 import { cut } from '../../../../../observe/pages/cluster/links.ts';
 import { type PlayState, pollIntervalMs } from '../../play/protocol.ts';
 
 const colours = { vote: 'candidate', entries: 'leader', other: 'follower' } as const;
-
-/** On a cut link, a message's dot disappears after this fraction of the distance, at the cross that marks the cut. */
-const cutFraction = 0.43;
 
 export class MessageDots {
   readonly #layer = document.createElementNS('http://www.w3.org/2000/svg', 'svg');

@@ -6,7 +6,8 @@
  * a relation, a disjunction of a dozen short actions (Restart, Timeout, BecomeLeader,
  * ClientRequest, and so on). An implementation is correct if every transition that it ever makes is
  * one of these. So each step is checked on its own: from an allowed state, does some action lead
- * to the new state? If not, the step was wrong, whatever comes later.
+ * to the new state? If not, the step was wrong, whatever comes later. This cross-checks
+ * `ClusterInvariants`, which judges the states of the whole cluster.
  *
  * The specification keeps its own state of each node (node.ts), updates it by the rule that
  * applies, and compares the result with the node's memory:

@@ -3,6 +3,8 @@
  *
  * They are written independently of the core. For example, they compute quorums themselves.
  * (Paper, Figure 3; dissertation 6.4 for reads)
+ *
+ * `ClusterInvariants` follows one run, and keeps its whole past. Here, the history is part of each state, so it is minimal.
  */
 
 import type { Membership, NodeId } from '../../../raft/index.ts';

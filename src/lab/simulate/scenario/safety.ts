@@ -1,6 +1,8 @@
 /**
  * Checks in every scenario that a term has one leader, and that all nodes have the same command
  * at each committed index. (Paper, Figure 3)
+ *
+ * It remains when a script presets logs or terms. `ClusterInvariants` cannot run then, because it needs the whole history.
  */
 
 import type { Entry } from '../../../raft/index.ts';

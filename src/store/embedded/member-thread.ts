@@ -62,7 +62,7 @@ export class MemberThread {
     on('answer', ({ isTrue }) => this.#waiting.shift()?.(isTrue));
     on('wrongFlag', ({ message }) => (failure = new TypeError(message)));
     on('failed', ({ code, message }) => (failure = codedError(code, message)));
-    worker.on('error', (error) => (failure = threadError(error)));
+    worker.on('error', (error: Error) => (failure = threadError(error)));
     this.ended = new Promise((resolve) => {
       const end = (): void => {
         this.#state = 'ended';
@@ -145,8 +145,8 @@ function workerScriptPath(): string {
   }
 }
 
-function threadError(cause: unknown): Error {
-  return systemCodeOf(cause)?.endsWith('MODULE_NOT_FOUND')
+function threadError(cause: NodeJS.ErrnoException): Error {
+  return cause.code?.endsWith('MODULE_NOT_FOUND')
     ? codedError('BUNDLED', `${bundledMessage} (${messageOf(cause)})`, { cause })
     : codedError(systemCodeOf(cause) ?? 'FAILED', messageOf(cause), { cause });
 }

@@ -74,9 +74,9 @@ async function compare(
 }
 
 /** Checks for each chain whether the port accepts a client that presents it. */
-async function compareInbound(port: number): Promise<void> {
+async function compareInbound(port: number, all = inboundCases): Promise<void> {
   for (const maxVersion of ['TLSv1.3', 'TLSv1.2'] satisfies SecureVersion[]) {
-    await compare(inboundCases, 'clientAuth', (each) => {
+    await compare(all, 'clientAuth', (each) => {
       const socket = connect({ host: '127.0.0.1', port, ...presentChain(each), maxVersion });
       socket.on('error', () => {}).write('GET /version HTTP/1.0\r\n\r\n');
       return new Promise((resolve) => {
@@ -164,6 +164,9 @@ test('the client library accepts the servers that etcd accepts, and no others', 
   });
 });
 
+/** Go 1.27 rejects IPv4-mapped addresses in certificates. The store accepts them, as Go 1.26 does. */
+const isReadByGo = ({ name }: ChainCase): boolean => !name.includes('written as IPv6');
+
 /** @param others further members, as in --initial-cluster */
 async function startEtcd(t: TestContext, others = ''): Promise<{ child: Child; ports: number[] }> {
   const ports = [...(await freePorts(2))];
@@ -187,7 +190,7 @@ test(
   async (t) => {
     const { child, ports } = await startEtcd(t);
     await child.until(({ stderr }) => /serving client traffic securely/.test(stderr));
-    for (const port of ports) await compareInbound(port);
+    for (const port of ports) await compareInbound(port, inboundCases.filter(isReadByGo));
   },
 );
 
@@ -201,7 +204,7 @@ deepTest(
     let onConnection: ((socket: Socket) => void) | undefined;
     front.on('connection', (socket) => (onConnection ? onConnection(socket) : socket.destroy()));
     await startEtcd(t, `,other=https://127.0.0.1:${port}`);
-    await compare(cases, 'serverAuth', async (each) => {
+    await compare(cases.filter(isReadByGo), 'serverAuth', async (each) => {
       const socket = await new Promise<Socket>((resolve) => {
         onConnection = (inbound) => {
           onConnection = undefined;

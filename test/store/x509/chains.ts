@@ -110,6 +110,13 @@ const mapped = (...bytes: readonly number[]): number[] => [
 ];
 /** ::ffff:10.0.0.0/104 */
 const mappedRange = address(...mapped(10, 0, 0, 0), ...Array<number>(13).fill(255), 0, 0, 0);
+/** The constraints are not in the trusted CA, because etcd would not start with it. */
+const mappedChain = (constraints: Extension): TestChain =>
+  chainOf(
+    {},
+    withExtensions(constraints),
+    withExtensions(has.names(loopback, address(...mapped(10, 0, 0, 1)))),
+  );
 const onlyExample = has.constraints([host('example.org')]);
 const onlySubject = has.constraints([der(0xa4, sequence(commonName('other')))]);
 
@@ -208,9 +215,8 @@ const accepted: { readonly [name: string]: TestChain } = {
     email('a@b'),
   ),
   'a permitted range': constrainedChain(has.constraints([address(127, 0, 0, 0, 255, 0, 0, 0)])),
-  'a permitted range of IPv4 that is written as IPv6': constrainedChain(
+  'a permitted range of IPv4 that is written as IPv6': mappedChain(
     has.constraints([address(127, 0, 0, 0, 255, 0, 0, 0), mappedRange]),
-    address(...mapped(10, 0, 0, 1)),
   ),
   'a permitted domain of URIs': constrainedChain(
     has.constraints([uri('a.org')]),
@@ -396,7 +402,7 @@ const rejected: { readonly [name: string]: readonly [RegExp, TestChain] } = {
   ],
   'an excluded range of IPv4 that is written as IPv6': [
     /forbid "10.0.0.1"/,
-    constrainedChain(has.constraints([], [mappedRange]), address(...mapped(10, 0, 0, 1))),
+    mappedChain(has.constraints([], [mappedRange])),
   ],
   'a wildcard for an excluded name': [
     /forbid "\*.a.org"/,

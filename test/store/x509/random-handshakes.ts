@@ -33,7 +33,6 @@ export interface Handshake {
 }
 
 const ipv4 = [10, 0, 0, 1];
-const mapped = [...Array<number>(10).fill(0), 255, 255, ...ipv4];
 const ipv6 = [0xfd, ...Array<number>(14).fill(0), 1];
 
 const range = (bytes: readonly number[], fixed: number): Buffer =>
@@ -72,14 +71,14 @@ const targets: readonly (readonly [host: string, ...names: Buffer[]])[] = [
     host('*.team.example'),
     host('*.*.team.example'),
   ],
-  ['10.0.0.1', address(...ipv4), address(...mapped), host('10.0.0.1')],
-  ['::ffff:10.0.0.1', address(...ipv4), address(...mapped)],
+  ['10.0.0.1', address(...ipv4), host('10.0.0.1')],
+  ['::ffff:10.0.0.1', address(...ipv4)],
   ['FD00:0::1', address(...ipv6)],
 ];
 
 const constraints = [
   ...['team.example', '.team.example', 'TEAM.example', 'example', 'db.payroll.example'].map(host),
-  ...[range(ipv4, 1), range(mapped, 13), range(ipv6, 1), range(ipv6, 0)],
+  ...[range(ipv4, 1), range(ipv6, 1), range(ipv6, 0)],
 ];
 
 const lines = (change: (all: string[]) => string[]) => (block: string) =>

@@ -352,8 +352,9 @@ test('random gateway requests get the same responses as from etcd', needsEtcd, a
         request = call(path, `{"ID":${generator.integer()}}`.repeat(2));
       if (path === 'watch') {
         const id = `"watch_id":${generator.integer()}`;
-        const body = `{"createRequest":{"key":"YQ",${id}}}{"cancel_request":{${id}}}`;
-        request = call(path, body, { until: /canceled/ });
+        const messages = [`{"createRequest":{"key":"YQ",${id}}}`, `{"cancel_request":{${id}}}`];
+        // Without a WebSocket, etcd leaves about one cancellation in 3,000 unanswered.
+        request = { target: '/v3/watch', messages, until: /canceled/ };
       }
       const [response = ''] = await pair.compare(request);
       revision = Number(/"revision":"(\d+)"/.exec(response)?.[1] ?? revision);

@@ -62,7 +62,7 @@ async function echo(): Promise<string> {
   );
   input.end('{"src":"c1","dest":"n1","body":{"type":"echo","msg_id":2,"echo":"hello"}}\n');
   await node.run();
-  return String(output.read());
+  return String(output.read(output.readableLength));
 }
 
 function countRequests(): string {

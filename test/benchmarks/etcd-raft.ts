@@ -191,6 +191,7 @@ ${table(rows)}
 
 - **Closed loop.** Three nodes run without Maelstrom, for ${settings.closedLoopSeconds} s after a warm-up of ${warmUpSeconds} s. Each client sends its next read, write or
   cas as soon as it has a reply. Startup ends when all nodes have answered \`init\`. Memory is the median node's RSS.
+  V8 has not finished optimizing by then: with 10 clients, the node is a third faster after 20 s.
 - **Maelstrom** runs the loads that have flags, for ${settings.maelstromSeconds} s each, including V8's warm-up. Every run must be valid. Messages are those
   between servers. At saturation, Maelstrom itself uses most of the CPU time: on two cores, it carries 4,000 to 5,000 messages per second.
 - **Partitions.** The test harness sends ${partitionRate} requests per second for ${partitionSeconds} s. Both programs get the same partitions: each of Jepsen's

@@ -154,8 +154,9 @@ $(JS_TOOLS): test/system/tools/package.json test/system/tools/package-lock.json
 	sh test/support/conda.sh $(@D) kubernetes-server=1.34
 	@touch $@
 
+# Node.js 26 does not start under Debian's Wine 8.
 .tools/windows/.installed:
-	sh test/support/conda.sh $(@D) --platform win-64 nodejs=26 python=3.15
+	sh test/support/conda.sh $(@D) --platform win-64 nodejs=22 python=3.14
 	@touch $@
 
 dist/.built: node_modules/.package-lock.json $(wildcard scripts/*js) tsconfig.json $(SOURCES)

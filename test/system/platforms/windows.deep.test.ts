@@ -16,6 +16,8 @@ deepTest('the course, startStore and startNode work under Wine', (t) => {
     LANG: 'C.UTF-8',
     WINEPATH: `Z:${programs.replaceAll('/', '\\')}`,
     WINEDEBUG: '-all',
+    // Wine runs only an older Node.js, which must pass the programs' version check.
+    NODE_OPTIONS: `--import "data:text/javascript,Object.defineProperty(process.versions,'node',{value:'26.0.0'})"`,
     // These settings keep Wine from offering to download .NET and a browser, and from opening its debugger on a crash.
     WINEDLLOVERRIDES: 'mscoree,mshtml,winedbg.exe=',
   };

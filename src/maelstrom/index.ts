@@ -14,6 +14,7 @@
  * ```
  */
 
+export type { Batch } from '../machine/batches.ts';
 export { ExactNumber, type Json } from '../machine/json.ts';
 export type { Observer } from '../replica/observer.ts';
 export { errorCodes, RpcError } from './errors.ts';
@@ -34,4 +35,5 @@ export { integerField, textField } from './request-fields.ts';
 export type { ServeOptions } from './serve-options.ts';
 export { serveWorkload } from './serve-workload.ts';
 export { KeyValueService, TimestampService } from './services.ts';
+export type { Logged } from './stored-workload.ts';
 export type { Asked, MachineGauge, RequestType, Workload } from './workload.ts';

@@ -1,14 +1,14 @@
 /** How TypeDoc writes docs/api: one page for each entry of the package. `make api` runs it. */
 
 import { resolve } from 'node:path';
-import { entries, root } from './entries.mjs';
+import { entries } from './entries.mjs';
 
 export default {
   plugin: ['typedoc-plugin-markdown', './theme.mjs'],
   theme: 'raftwright',
   name: 'raftwright',
   entryPoints: entries.map(({ file }) => file),
-  tsconfig: resolve(root, 'tsconfig.json'),
+  tsconfig: resolve(import.meta.dirname, 'tsconfig.json'),
   // The build has already type-checked the sources with the project's own compiler.
   skipErrorChecking: true,
   readme: 'none',

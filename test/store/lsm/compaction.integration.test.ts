@@ -71,11 +71,12 @@ test('the SSTables of an unreleased view are deleted after it is garbage collect
   };
   await write(1);
   const tables = readdirSync(path).filter((name) => name.endsWith('.table'));
-  engine.view();
+  const views = [engine.view()];
   for (let index = 2; index < 9; index++) await write(index);
   await engine.compacted();
   const hasOldTables = (): boolean => tables.some((name) => readdirSync(path).includes(name));
   assert.ok(hasOldTables(), 'the SSTables remain until the view is collected');
+  views.length = 0;
   while (hasOldTables()) {
     collectGarbage();
     await new Promise((resolve) => setImmediate(resolve));

@@ -103,11 +103,11 @@ export class CollectionPolicy {
 
   poll(): void {
     // Most buffers die young, and a scavenge frees those in a fraction of the time of a full collection.
-    if (this.#isDue(this.#sinceAnyBytes + this.#budgetBytes / 32)) {
+    if (this.#isDue(this.#sinceAnyBytes + this.#budgetBytes / 64)) {
       this.#collector.scavenge();
       this.#sinceAnyBytes = this.#usedBytes();
     }
-    if (this.#isDue(this.#sinceFullBytes + this.#budgetBytes / 16)) {
+    if (this.#isDue(this.#sinceFullBytes + this.#budgetBytes / 32)) {
       this.#collector.collect();
       this.#sinceFullBytes = this.#usedBytes();
     }

@@ -32,9 +32,9 @@ test('no collection is forced without memory pressure', () => {
 });
 
 test('young garbage is freed by scavenges alone', () => {
-  assert.deepEqual(simulate(100, 4, 0), { scavenges: 10, collections: 0, peak: 108 });
+  assert.deepEqual(simulate(100, 2, 0), { scavenges: 10, collections: 0, peak: 104 });
 });
 
 test('old garbage is collected even if every poll needs a scavenge', () => {
-  assert.deepEqual(simulate(100, 10, 4), { scavenges: 20, collections: 5, peak: 126 });
+  assert.deepEqual(simulate(100, 5, 2), { scavenges: 20, collections: 5, peak: 113 });
 });

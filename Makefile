@@ -86,8 +86,8 @@ fuzz: build ## fuzz every parser with SEEDS=10000 random inputs
 torture: build ## kill real nodes under load, and inject system call failures: make torture SECONDS=300
 	TORTURE=$(or $(SECONDS),120) node --test --test-concurrency=1 dist/test/persistence/torture/*.test.js
 
-museum: build ## mutation tests: seed known bugs one at a time, and record which tests detect them; SEEDS=20000
-	node dist/test/search/museum/run.js --write --seeds $(or $(SEEDS),1000)
+museum: build ## mutation tests: seed known bugs one at a time, and record which tests detect them; ARGS='--nets simulation --seeds 20000'
+	node dist/test/search/museum/run.js --write $(ARGS)
 
 course-mutants: build ## list the mutants of the course's solutions that the grader misses; ARGS='--solution raft.ts --lines 114..144'
 	node dist/test/lab/teach/course/mutants/run.js $(ARGS)

@@ -2,7 +2,6 @@
 
 import { readFileSync } from 'node:fs';
 import { seededBugs } from '../../search/museum/bugs/index.ts';
-import { reaches } from '../../search/museum/detector.ts';
 import { detectors } from '../../search/museum/detectors/index.ts';
 import { isCaught, readRecord } from '../../search/museum/record.ts';
 import type { SeededBug } from '../../search/museum/seeded-bug.ts';
@@ -74,7 +73,7 @@ export function detectionsOf(bug: SeededBug): readonly string[] {
   const findings = readRecord()[bug.number] ?? {};
   const caught: string[] = [];
   const missed: string[] = [];
-  for (const { name } of detectors.filter((detector) => reaches(detector, bug))) {
+  for (const { name } of detectors.filter((detector) => detector.reaches(bug.file))) {
     const finding = findings[name];
     if (isCaught(finding)) caught.push(...wrap(finding.by, name.padEnd(15)));
     else if (finding !== undefined) missed.push(name);

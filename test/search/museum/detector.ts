@@ -1,22 +1,18 @@
 /** A detector: one kind of test, run on a build of the project to find a seeded bug. */
 
-import type { SeededBug } from './seeded-bug.ts';
-
 /** Compiled sources and tests, with or without a seeded bug, laid out like the repository. */
 export interface Build {
   readonly directory: string;
 }
 
-/** Limits on a detector's search. */
+/** What a detector runs. */
 export interface SearchOptions {
-  /** How many seeds a randomized detector tries. */
-  readonly seeds: number;
-  /** Skips the seeds before this one. */
-  readonly firstSeed?: number;
-  /** The bug's `caughtBy` entry for this detector, or null. */
-  readonly known: string | null;
-  /** Whether to run only `known`. */
-  readonly isQuick: boolean;
+  /** The seeds of a randomized detector. Default: 1 to its `seeds`. */
+  readonly seeds?: { readonly first: number; readonly last: number };
+  /** An entry of a bug's `caughtBy`. The detector then runs only that. */
+  readonly only?: string;
+  /** The file of `src` that has the bug. The tests of its folder run first. */
+  readonly file?: string;
 }
 
 export interface Detection {
@@ -49,15 +45,10 @@ export interface Detector {
   readonly name: string;
   /** A description for the README. */
   readonly description: string;
-  /** Whether the detector is randomized, so that the number of seeds needed measures its sensitivity. */
-  readonly isRandom: boolean;
-  /** Whether the detector executes this file of `src`. It skips bugs in other files. Default: all files. */
-  readonly reaches?: (file: string) => boolean;
+  /** How many seeds a randomized detector tries by default. The number that it needs measures its sensitivity. */
+  readonly seeds?: number;
+  /** Whether the detector executes this file of `src`. It skips bugs in other files. */
+  readonly reaches: (file: string) => boolean;
   /** Searches the build for a bug. Resolves to null if it finds none. */
   run(build: Build, options: SearchOptions): Promise<Detection | null>;
-}
-
-/** Whether a detector executes the file that a seeded bug changes. */
-export function reaches(detector: Detector, { file }: Pick<SeededBug, 'file'>): boolean {
-  return detector.reaches?.(file) ?? true;
 }

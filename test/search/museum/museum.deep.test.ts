@@ -26,7 +26,7 @@ async function detectorsThatMiss(bug: SeededBug): Promise<string[]> {
     for (const detector of detectors) {
       const known = bug.caughtBy[detector.name];
       if (known === undefined) continue;
-      const caught = await detector.run(build, { seeds: 1, known, isQuick: true });
+      const caught = await detector.run(build, { only: known });
       if (caught === null) missed.push(`${detector.name}: ${known}`);
     }
     return missed;
@@ -48,8 +48,8 @@ test('no detector reports a bug when only a comment is changed', async () => {
   assert.ok(builder !== null);
   await builder.withBuild(control, async (build) => {
     for (const detector of detectors) {
-      const [known = null] = seededBugs.flatMap(({ caughtBy }) => caughtBy[detector.name] ?? []);
-      const caught = await detector.run(build, { seeds: 1, known, isQuick: true });
+      const [only] = seededBugs.flatMap(({ caughtBy }) => caughtBy[detector.name] ?? []);
+      const caught = await detector.run(build, only === undefined ? {} : { only });
       assert.equal(caught, null, detector.name);
     }
   });

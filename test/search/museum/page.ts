@@ -7,7 +7,6 @@ import {
   isFileStoreFile,
   isIdentityFile,
   isServerFile,
-  reaches,
 } from './detector.ts';
 import { type Finding, type Findings, isCaught, seedsOf } from './record.ts';
 import type { SeededBug } from './seeded-bug.ts';
@@ -32,7 +31,9 @@ export function renderPage(
   const wellKnown = seededBugs.filter(({ number }) => number <= wellKnownCount);
   const others = seededBugs.filter(({ number }) => number > wellKnownCount);
   const table = (bugs: readonly SeededBug[]): string => {
-    const applicable = detectors.filter((detector) => bugs.some((bug) => reaches(detector, bug)));
+    const applicable = detectors.filter((detector) =>
+      bugs.some((bug) => detector.reaches(bug.file)),
+    );
     return [
       `| | seeded bug | ${applicable.map(({ name }) => name).join(' | ')} |`,
       `|---|---|${applicable.map(() => '---|').join('')}`,
@@ -66,19 +67,21 @@ function summary(
   const budgets = seedBudgets.filter((seeds) => seeds <= Math.max(...tried));
   const bySeedBudget = budgets.map((seeds) => {
     const within = count((found) =>
-      detectors.some(({ name, isRandom }) => {
+      detectors.some(({ name }) => {
         const finding = found[name];
-        return isRandom && isCaught(finding) && (finding.seeds ?? seeds + 1) <= seeds;
+        return isCaught(finding) && (finding.seeds ?? seeds + 1) <= seeds;
       }),
     );
     return `${within} within ${seeds.toLocaleString('en')} seeds`;
   });
   const applicable = detectors.filter((detector) =>
-    wellKnown.some((bug) => reaches(detector, bug)),
+    wellKnown.some((bug) => detector.reaches(bug.file)),
   );
-  const names = applicable.filter(({ isRandom }) => isRandom).map(({ name }) => `*${name}*`);
+  const names = applicable
+    .filter(({ seeds }) => seeds !== undefined)
+    .map(({ name }) => `*${name}*`);
   const each = applicable
-    .filter(({ isRandom }) => !isRandom)
+    .filter(({ seeds }) => seeds === undefined)
     .map(({ name }) => `*${name}* catches ${count((found) => isCaught(found[name]))}`);
   return (
     `Of ${wellKnownCount} well-known bugs, ${wellKnown.length} are seeded, and ${caught} of these ` +
@@ -93,7 +96,7 @@ function row(
 ): string {
   const { number, title } = bug;
   const cells = detectors.map((detector) =>
-    reaches(detector, bug) ? cell(detector.name, found[detector.name]) : '',
+    detector.reaches(bug.file) ? cell(detector.name, found[detector.name]) : '',
   );
   return `| ${number} | ${title} | ${cells.join(' | ')} |`;
 }

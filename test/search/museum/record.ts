@@ -26,20 +26,6 @@ export function writeRecord(findings: Findings): void {
   writeFileSync(file, `${JSON.stringify(findings, null, 2)}\n`);
 }
 
-/** Adds a finding. A miss does not replace the result of a run with more seeds. */
-export function withFinding(
-  findings: Findings,
-  { number }: { readonly number: number },
-  detector: string,
-  finding: Finding,
-): Findings {
-  const before = findings[number]?.[detector];
-  const isShorter =
-    'missedIn' in finding && finding.missedIn !== null && finding.missedIn < seedsOf(before);
-  if (isShorter) return findings;
-  return { ...findings, [number]: { ...findings[number], [detector]: finding } };
-}
-
 /** The number of seeds that ran for a finding. */
 export function seedsOf(finding: Finding | undefined): number {
   if (finding === undefined) return 0;

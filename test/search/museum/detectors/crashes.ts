@@ -10,13 +10,12 @@ export const crashes: Detector = {
   description:
     'the crash harness of test/persistence: the file store crashes at every byte, ' +
     'bits of its files are flipped, and the files are truncated',
-  isRandom: false,
   reaches: isFileStoreFile,
-  async run(build, { known, isQuick }) {
-    const only = isQuick && known !== null ? [known] : [];
+  async run(build, { only }) {
+    const names = only === undefined ? [] : [only];
     const { stdout, stderr, isSuccess, end } = await runNode(
       build,
-      ['dist/test/search/museum/inside/crashes.js', ...only],
+      ['dist/test/search/museum/inside/crashes.js', ...names],
       { cpuSeconds },
     );
     if (end !== null) return { by: end };

@@ -1,7 +1,7 @@
 /** Model checking of small clusters: `raftwright explore`. */
 
 import { runNode } from '../child.ts';
-import { type Detector, isCoreFile } from '../detector.ts';
+import type { Detector } from '../detector.ts';
 
 /** Most models reach the bug that they were designed for within this many states. */
 const maxStates = 60_000;
@@ -9,10 +9,9 @@ const maxStates = 60_000;
 export const exploration: Detector = {
   name: 'exploration',
   description: `\`raftwright explore\`, ${maxStates} states of each model ("world")`,
-  isRandom: false,
-  reaches: isCoreFile,
-  async run(build, { known, isQuick }) {
-    const world = isQuick && known !== null ? [known] : [];
+  reaches: (file) => file.startsWith('raft/'),
+  async run(build, { only }) {
+    const world = only === undefined ? [] : [only];
     const args = ['bin/raftwright', 'explore', ...world, '--json'];
     const { stdout, stderr, end } = await runNode(
       build,

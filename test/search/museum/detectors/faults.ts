@@ -9,7 +9,6 @@ const seconds = 40;
 export const faults: Detector = {
   name: 'faults',
   description: `\`raftwright test -w store\` with all faults, for ${seconds} s`,
-  isRandom: false,
   reaches: isServerFile,
   async run(build) {
     const { stdout, stderr, end } = await runNode(

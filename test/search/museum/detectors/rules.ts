@@ -9,30 +9,22 @@ const cpuSeconds = 600;
 export const rules: Detector = {
   name: 'rules',
   description: 'the scenarios of test/scenarios',
-  isRandom: false,
   reaches: isCoreFile,
-  async run(build, { known, isQuick }) {
-    const only = isQuick && known !== null ? [`${known}.txt`] : [];
+  async run(build, { only }) {
+    const paths = only === undefined ? [] : [`${only}.txt`];
     const { stdout, stderr, isSuccess, end } = await runNode(
       build,
-      ['dist/test/search/museum/inside/rules.js', ...only],
+      ['dist/test/search/museum/inside/rules.js', ...paths],
       { cpuSeconds },
     );
     if (end !== null) return { by: end };
     if (!isSuccess) throw new Error(`the scenarios failed to run:\n${stderr}`);
-    return mostRelevantFailure(JSON.parse(stdout), known);
+    return mostRelevantFailure(JSON.parse(stdout));
   },
 };
 
-/** Prefers the scenario that the bug names, then one with a failed expectation, then one whose trace differs. */
-function mostRelevantFailure(
-  failures: readonly ScenarioFailure[],
-  known: string | null,
-): Detection | null {
-  const pathOf = ({ path }: ScenarioFailure): string => path.replace(/\.txt$/, '');
-  const best =
-    failures.find((failure) => pathOf(failure) === known) ??
-    failures.find(({ isTraceOnly }) => !isTraceOnly) ??
-    failures[0];
-  return best === undefined ? null : { by: pathOf(best) };
+/** Prefers a scenario with a failed expectation to one whose trace merely differs. */
+function mostRelevantFailure(failures: readonly ScenarioFailure[]): Detection | null {
+  const best = failures.find(({ isTraceOnly }) => !isTraceOnly) ?? failures[0];
+  return best === undefined ? null : { by: best.path.replace(/\.txt$/, '') };
 }

@@ -1,36 +1,13 @@
 /** Whole clusters on virtual time: `raftwright simulate`. */
 
 import { runNode } from '../child.ts';
-import {
-  type Build,
-  type Detection,
-  type Detector,
-  isIdentityFile,
-  isServerFile,
-  type SearchOptions,
-} from '../detector.ts';
+import { type Detector, isIdentityFile, isServerFile } from '../detector.ts';
 
-/** A timeout counts as a detection, so each limit is at least ten times the usual CPU time of a seed. */
-const secondsPerSeed = 5;
-const secondsPerStoreSeed = 50;
-
-async function simulate(
-  build: Build,
-  { seeds, firstSeed = 1, known, isQuick }: SearchOptions,
-  flags: readonly string[],
-): Promise<Detection | null> {
-  // A bug names a number of seeds, not one seed, because any change in the use of the RNG changes which seed fails.
-  const count = isQuick && known !== null ? Number(known) : seeds;
-  const args = ['simulate', '--seeds', `${firstSeed}..${count}`, '--max-failures', '1', '--json'];
-  const seconds = flags.includes('--store') ? secondsPerStoreSeed : secondsPerSeed;
-  const { stdout, end } = await runNode(build, ['bin/raftwright', ...args, ...flags], {
-    cpuSeconds: 60 + count * seconds,
-  });
-  if (end !== null) return { by: end };
-  const [failure] = (JSON.parse(stdout) as Summary).failures;
-  if (failure === undefined) return null;
-  const { seed, net = flags[0]?.slice(2), rule } = failure;
-  return { by: `seed ${seed}: ${net}: ${rule}`, seeds: seed };
+interface Simulator extends Required<Omit<Detector, 'run'>> {
+  /** Flags of `raftwright simulate`. */
+  readonly flags: readonly string[];
+  /** A timeout counts as a detection, so this limit is at least ten times the usual CPU time of a seed. */
+  readonly cpuSecondsPerSeed: number;
 }
 
 interface Summary {
@@ -41,38 +18,61 @@ interface Summary {
   }[];
 }
 
-const isSimulated = (file: string): boolean => !isServerFile(file) && !isIdentityFile(file);
+function detectorOf({ flags, cpuSecondsPerSeed, ...detector }: Simulator): Detector {
+  return {
+    ...detector,
+    async run(build, { only, seeds }) {
+      // A bug names a number of seeds, not one seed, because any change in the use of the RNG changes which seed fails.
+      const { first, last } = seeds ?? { first: 1, last: Number(only ?? detector.seeds) };
+      const args = ['simulate', '--seeds', `${first}..${last}`, '--max-failures', '1', '--json'];
+      const { stdout, end } = await runNode(build, ['bin/raftwright', ...args, ...flags], {
+        cpuSeconds: 60 + last * cpuSecondsPerSeed,
+      });
+      if (end !== null) return { by: end };
+      const [failure] = (JSON.parse(stdout) as Summary).failures;
+      if (failure === undefined) return null;
+      const { seed, net = flags[0]?.slice(2), rule } = failure;
+      return { by: `seed ${seed}: ${net}: ${rule}`, seeds: seed };
+    },
+  };
+}
 
-export const simulation: Detector = {
+const coreSimulator = {
+  reaches: (file: string): boolean => !isServerFile(file) && !isIdentityFile(file),
+  seeds: 200,
+  cpuSecondsPerSeed: 5,
+};
+
+export const simulation: Detector = detectorOf({
   name: 'simulation',
   description:
     '`raftwright simulate`, without the specification: invariants, client responses, convergence',
-  isRandom: true,
-  reaches: isSimulated,
-  run: (build, options) => simulate(build, options, ['--jobs', '1', '--no-specification']),
-};
+  flags: ['--jobs', '1', '--no-specification'],
+  ...coreSimulator,
+});
 
-export const specification: Detector = {
+export const specification: Detector = detectorOf({
   name: 'specification',
   description: '`raftwright simulate`, the specification alone',
-  isRandom: true,
-  reaches: isSimulated,
-  run: (build, options) => simulate(build, options, ['--jobs', '1', '--net', 'specification']),
-};
+  flags: ['--jobs', '1', '--net', 'specification'],
+  ...coreSimulator,
+});
 
-export const identitySimulation: Detector = {
+export const identitySimulation: Detector = detectorOf({
   name: 'accidents',
   description: '`raftwright simulate --identity`: wipes, old copies, clones, and a second cluster',
-  isRandom: true,
+  flags: ['--identity'],
   reaches: isIdentityFile,
-  run: (build, options) => simulate(build, options, ['--identity']),
-};
+  seeds: 40,
+  cpuSecondsPerSeed: 10,
+});
 
-export const simulatedStore: Detector = {
+export const simulatedStore: Detector = detectorOf({
   name: 'simulated store',
   description:
     '`raftwright simulate --store`: whole clusters with tiny thresholds, against a reference model',
-  isRandom: true,
+  flags: ['--store', '--jobs', '1'],
   reaches: isServerFile,
-  run: (build, options) => simulate(build, options, ['--store', '--jobs', '1']),
-};
+  seeds: 20,
+  cpuSecondsPerSeed: 50,
+});

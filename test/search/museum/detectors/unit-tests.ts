@@ -24,29 +24,28 @@ function testsOf(
   return {
     name,
     description: `the tests of ${paths.map((testPath) => `test/${testPath}`).join(', ')}`,
-    isRandom: false,
     reaches,
-    async run(build, { known, isQuick }) {
-      const { file, name } = parseTestId(known);
-      const isSingleTest = isQuick && file !== null;
-      const { stdout, isSuccess, end } = await runNode(
+    async run(build, { only, file = '' }) {
+      const test = only === undefined ? null : parseTestId(only);
+      const isInBugFolder = (path: string): boolean => file.startsWith(`${path}/`);
+      const ordered = paths.toSorted((a, b) => Number(isInBugFolder(b)) - Number(isInBugFolder(a)));
+      const { stdout, stderr, isSuccess, end } = await runNode(
         build,
         [
-          '--test-reporter=tap',
-          // A failed test may leave handles that keep the process alive.
+          '--test-reporter=./dist/test/search/museum/inside/first-failure.js',
+          // A test may leave handles that keep the process alive.
           '--test-force-exit',
-          ...(isSingleTest ? [`--test-name-pattern=^${escapeRegExp(name)}$`] : []),
+          ...(test === null ? [] : [`--test-name-pattern=^${RegExp.escape(test.name)}$`]),
           'dist/test/search/museum/inside/unit-tests.js',
-          ...(isSingleTest
-            ? [`${file}.js`]
-            : paths.flatMap((testPath) => filesOf(build, testPath))),
+          ...(test === null
+            ? ordered.flatMap((path) => filesOf(build, path))
+            : [`${test.file}.js`]),
         ],
-        { cpuSeconds: isSingleTest ? cpuSeconds : totalCpuSeconds },
+        { cpuSeconds: test === null ? totalCpuSeconds : cpuSeconds },
       );
-      const failed = failedTests(stdout);
-      const best = failed.find((testId) => testId === known) ?? failed[0] ?? end;
-      if (best === null && !isSuccess) throw new Error(`no test was run:\n${stdout}`);
-      return best === null ? null : { by: best };
+      const by = /^failed: (.+)$/m.exec(stdout)?.[1] ?? end;
+      if (by === null && !isSuccess) throw new Error(`no test was run:\n${stdout}${stderr}`);
+      return by === null ? null : { by };
     },
   };
 }
@@ -81,13 +80,10 @@ export const identityTests: Detector = testsOf(
 );
 
 /** "raft/reads.test: a read waits" is a test of test/raft/reads.test.ts. */
-function parseTestId(testId: string | null): { file: string | null; name: string } {
-  const [, file, name] = /^(\S+\.test): (.+)$/.exec(testId ?? '') ?? [];
-  return { file: file ?? null, name: name ?? '' };
-}
-
-function escapeRegExp(text: string): string {
-  return text.replaceAll(/[.*+?^${}()|[\]\\]/g, '\\$&');
+function parseTestId(testId: string): { file: string; name: string } {
+  const [, file, name] = /^(\S+\.test): (.+)$/.exec(testId) ?? [];
+  if (file === undefined || name === undefined) throw new Error(`invalid test ID "${testId}"`);
+  return { file, name };
 }
 
 function filesOf({ directory }: Build, testPath: string): string[] {
@@ -97,12 +93,4 @@ function filesOf({ directory }: Build, testPath: string): string[] {
     .map((name) => `${testPath}/${name}`)
     .filter((file) => file.endsWith('.test.js') && file !== excluded)
     .sort();
-}
-
-/** Parses failed tests from TAP output: a line "not ok 3 - name", followed by the location. */
-function failedTests(tap: string): string[] {
-  const failed = tap.matchAll(
-    /^not ok \d+ - (.+)\n[\s\S]*?location: '(.*?\/dist\/test\/(.*?)\.js)/gm,
-  );
-  return [...failed].map(([, name, , file]) => `${file}: ${name}`);
 }

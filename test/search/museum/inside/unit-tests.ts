@@ -1,6 +1,10 @@
 /** Runs in a build: executes the tests of several files in one process. */
 
-import { test } from 'node:test';
+import { beforeEach, test } from 'node:test';
+import { setImmediate } from 'node:timers/promises';
+
+// The reporter ends the run at the first failure, but it runs only when the tests yield to the event loop.
+beforeEach(() => setImmediate());
 
 const files = process.argv.slice(2);
 

@@ -10,6 +10,7 @@ import {
 } from '../../src/lab/check/workloads/lin-kv.ts';
 import { History } from '../../src/lab/model/history/history.ts';
 import { MaelstromNetwork } from '../../src/lab/model/network/maelstrom-network.ts';
+import { Rng } from '../../src/lab/model/rng.ts';
 import type { Completion } from '../../src/lab/model/workload/client-operation.ts';
 import { Load, type Recorder } from '../../src/lab/model/workload/load.ts';
 import type { Workload } from '../../src/lab/model/workload/workload.ts';
@@ -17,7 +18,6 @@ import { Cluster } from '../../src/lab/run/harness/cluster.ts';
 import { HarnessTrace } from '../../src/lab/run/harness/harness-trace.ts';
 import { RunDirectory } from '../../src/lab/run/harness/run-directory.ts';
 import type { Body } from '../../src/maelstrom/message.ts';
-import { createRandom } from '../../src/raft/index.ts';
 import { realClock } from '../../src/replica/index.ts';
 import { cpuMsOf } from './cpu-time.ts';
 
@@ -71,7 +71,7 @@ export class DrivenCluster {
     });
     this.#network = new MaelstromNetwork({
       clock: realClock,
-      random: createRandom(1),
+      rng: new Rng(1),
       latency: { meanMs: 0, distribution: 'constant' },
       onEvent: (event, envelope) => this.#trace.message(event, envelope),
     });
@@ -120,7 +120,7 @@ export class DrivenCluster {
     const load = new Load<Operation, Completion, Body>({
       clock: realClock,
       network: this.#network,
-      random: createRandom(2),
+      rng: new Rng(2),
       nodes: this.nodes,
       concurrency,
       rate: Math.min(rate, 1e9),
@@ -207,7 +207,7 @@ function codeOf(completion: Completion): number {
 }
 
 function workloadOf(mix: Mix, nodeCount: number, concurrency: number): Workload<Operation> {
-  const mixed = new LinKvWorkload(nodeCount, concurrency, createRandom(3));
+  const mixed = new LinKvWorkload(nodeCount, concurrency, new Rng(3));
   if (mix === 'mixed') return mixed;
   return {
     next: (client) => ({ f: 'write', key: mixed.next(client).key, value: client % 5 }),

@@ -5,7 +5,7 @@ import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { fileURLToPath } from 'node:url';
 import { LinKvWorkload, linKvProtocol } from '../../src/lab/check/workloads/lin-kv.ts';
-import { createRandom } from '../../src/raft/index.ts';
+import { Rng } from '../../src/lab/model/rng.ts';
 import { type Benchmark, formatNumber, median, summaryTable } from './benchmark.ts';
 import { cpuMsOf } from './cpu-time.ts';
 
@@ -97,7 +97,7 @@ function countLines(chunk: Buffer): number {
 
 /** Requests as the test harness sends them. */
 function batchOf(size: number): Buffer {
-  const workload = new LinKvWorkload(5, 20, createRandom(1));
+  const workload = new LinKvWorkload(5, 20, new Rng(1));
   const lines = Array.from({ length: size }, (_, at) => {
     const body = { msg_id: 1000 + at, ...linKvProtocol.toRequest(workload.next(at % 20)) };
     return `${JSON.stringify({ id: 100_000 + at, src: `c${at % 20}`, dest: 'n1', body })}\n`;

@@ -4,7 +4,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { randomPartition } from '../../src/lab/model/faults/partitions.ts';
 import type { Grudge } from '../../src/lab/model/network/maelstrom-network.ts';
-import { createRandom } from '../../src/raft/index.ts';
+import { Rng } from '../../src/lab/model/rng.ts';
 import { deepUnless } from '../support/tiers.ts';
 import { type TimedReply, VirtualCluster } from './virtual-cluster.ts';
 
@@ -46,7 +46,7 @@ for (const size of [3, 5]) {
       const cluster = await VirtualCluster.start(size);
       await runLoad(cluster, 500);
       const terms = cluster.terms;
-      cluster.partition(randomPartition('majorities-ring', cluster.names, createRandom(3)));
+      cluster.partition(randomPartition('majorities-ring', cluster.names, new Rng(3)));
       const answers = await runLoad(cluster, 3000);
       assert.ok(answers.every(isServed));
       assert.ok(
@@ -62,10 +62,10 @@ test('one-way ring partitions that change every second delay clients only briefl
   const cluster = await VirtualCluster.start(3);
   await runLoad(cluster, 500);
   const { terms } = cluster;
-  const random = createRandom(8);
+  const rng = new Rng(8);
   const pending: Promise<TimedReply>[] = [];
   for (let turn = 0; turn < 10; turn++) {
-    cluster.partition(randomPartition('majorities-ring', cluster.names, random));
+    cluster.partition(randomPartition('majorities-ring', cluster.names, rng));
     await sendLoad(cluster, 1000, pending);
   }
   await cluster.clock.advance(1000);
@@ -93,7 +93,7 @@ test('a node without a direct link to the leader still serves its clients', asyn
 test('messages are relayed around a broken link on a high-latency network', async () => {
   const cluster = await VirtualCluster.start(3, { meanMs: 50, distribution: 'exponential' });
   await runLoad(cluster, 3000);
-  cluster.partition(randomPartition('majorities-ring', cluster.names, createRandom(3)));
+  cluster.partition(randomPartition('majorities-ring', cluster.names, new Rng(3)));
   const answers = await runLoad(cluster, 3000);
   const served = answers.filter(isServed).length / answers.length;
   assert.ok(served > 0.9, `fraction of requests served: ${served}`);

@@ -4,8 +4,8 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { partitionShapes, randomPartition } from '../../src/lab/model/faults/partitions.ts';
 import type { Latency } from '../../src/lab/model/network/latency.ts';
+import { Rng } from '../../src/lab/model/rng.ts';
 import { broadcast } from '../../src/maelstrom/workloads/sets.ts';
-import { createRandom } from '../../src/raft/index.ts';
 import { deepUnless } from '../support/tiers.ts';
 import { VirtualCluster } from './virtual-cluster.ts';
 
@@ -77,7 +77,7 @@ for (const size of [3, 7, 9, 25, 60]) {
       for (const latencyMs of [0.5, 100, 3000]) {
         const cluster = await start(size, latencyMs);
         for (const shape of partitionShapes) {
-          cluster.partition(randomPartition(shape, cluster.names, createRandom(size)));
+          cluster.partition(randomPartition(shape, cluster.names, new Rng(size)));
           await cluster.clock.advance(3000);
         }
         const counts = new Map<string, number>();
@@ -115,7 +115,7 @@ test('a failover among 25 nodes costs a few campaigns, not one for each node', a
 
 test('25 nodes in a majorities-ring partition serve all clients', async () => {
   const cluster = await start(25, 20);
-  cluster.partition(randomPartition('majorities-ring', cluster.names, createRandom(3)));
+  cluster.partition(randomPartition('majorities-ring', cluster.names, new Rng(3)));
   const { ok, all } = await runClients(cluster, 5000);
   assert.equal(ok, all);
 });

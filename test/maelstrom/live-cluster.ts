@@ -9,9 +9,9 @@ import {
   MaelstromNetwork,
   type NetworkEvent,
 } from '../../src/lab/model/network/maelstrom-network.ts';
+import { Rng } from '../../src/lab/model/rng.ts';
 import { Cluster } from '../../src/lab/run/harness/cluster.ts';
 import type { Body } from '../../src/maelstrom/message.ts';
-import { createRandom, nextFraction, type Random } from '../../src/raft/index.ts';
 import { type Cancel, realClock } from '../../src/replica/index.ts';
 import { TimerScope } from '../../src/replica/timer-scope.ts';
 import { repositoryFile } from '../support/process.ts';
@@ -63,7 +63,7 @@ export class LiveCluster {
     this.nodes = Array.from({ length: nodeCount }, (_, position) => `n${position}`);
     this.network = new MaelstromNetwork({
       clock: this.#clock,
-      random: createRandom(1),
+      rng: new Rng(1),
       latency,
       onEvent: (event, envelope) => onMessage(event, envelope, this.nowMs),
     });
@@ -163,12 +163,12 @@ export class LiveCluster {
 
   /** Sends requests at a given rate to each node in turn, without waiting for replies, until it is cancelled. */
   load(perSecond: number, types: readonly ('read' | 'write')[]): Cancel {
-    const random = createRandom(2);
+    const rng = new Rng(2);
     const startMs = this.nowMs;
     let dueMs = 0;
     let count = 0;
     return this.#clock.every(1, () => {
-      for (; dueMs <= this.nowMs - startMs; dueMs += spacing(1000 / perSecond, random)) {
+      for (; dueMs <= this.nowMs - startMs; dueMs += spacing(1000 / perSecond, rng)) {
         const node = this.nodes[count % this.nodes.length] ?? '';
         const type = types[Math.floor(count / this.nodes.length) % types.length] ?? 'read';
         count++;
@@ -203,6 +203,6 @@ export class LiveCluster {
 }
 
 /** A jittered interval, so that requests do not synchronize with the nodes' timers. */
-function spacing(meanMs: number, random: Random): number {
-  return meanMs * (0.5 + nextFraction(random));
+function spacing(meanMs: number, rng: Rng): number {
+  return meanMs * (0.5 + rng.fraction());
 }

@@ -3,6 +3,7 @@
 import { linKvProtocol } from '../../src/lab/check/workloads/lin-kv.ts';
 import type { Latency } from '../../src/lab/model/network/latency.ts';
 import { type Grudge, MaelstromNetwork } from '../../src/lab/model/network/maelstrom-network.ts';
+import { Rng } from '../../src/lab/model/rng.ts';
 import { VirtualClock } from '../../src/lab/model/time/virtual-clock.ts';
 import { Client } from '../../src/lab/model/workload/client.ts';
 import type { LinKvOptions } from '../../src/maelstrom/lin-kv.ts';
@@ -13,7 +14,6 @@ import { serveWorkload } from '../../src/maelstrom/serve-workload.ts';
 import type { AnyWorkload } from '../../src/maelstrom/workload.ts';
 import { linKv } from '../../src/maelstrom/workloads/lin-kv.ts';
 import { MemoryStore } from '../../src/persistence/memory.ts';
-import { createRandom } from '../../src/raft/index.ts';
 
 /** The reply that a client received, and its latency. */
 export interface TimedReply {
@@ -53,7 +53,7 @@ export class VirtualCluster {
     this.names = Array.from({ length: size }, (_, position) => `n${position}`);
     this.#network = new MaelstromNetwork({
       clock: this.clock,
-      random: createRandom(seed + 2),
+      rng: new Rng(seed + 2),
       latency,
       onEvent: (event, { message: { src, dest, body } }) => {
         const isBetweenNodes = this.names.includes(src) && this.names.includes(dest);

@@ -15,6 +15,7 @@ import {
   randomSurvival,
   type Survival,
 } from '../../src/lab/model/disk/survival.ts';
+import { Rng } from '../../src/lab/model/rng.ts';
 import { VirtualClock } from '../../src/lab/model/time/virtual-clock.ts';
 import { LogStoreModel } from '../../src/lab/simulate/raft/log-store-model.ts';
 import type { Disk } from '../../src/persistence/disk/disk.ts';
@@ -23,7 +24,6 @@ import {
   asLogIndex,
   asNodeId,
   asTerm,
-  createRandom,
   type Entry,
   type SnapshotMeta,
 } from '../../src/raft/index.ts';
@@ -71,7 +71,7 @@ export async function recordScript(
   const clock = new VirtualClock();
   // Writes that arrive while the disk is busy are batched.
   const faults = { ...noFaults, diskMs: 1 };
-  const disk = new SimulatedDisk({ clock, random: createRandom(1), faults });
+  const disk = new SimulatedDisk({ clock, rng: new Rng(1), faults });
   const model = new LogStoreModel<string>();
   const points: StoreCrashPoint[] = [];
   const store = open(recordDisk(disk, (point) => points.push({ ...point, model: model.copy() })));
@@ -172,7 +172,7 @@ async function problemAfterMoreWrites(
 /** Yields each disk state that a crash at this point can leave, with a description. */
 export function* disksAfter(
   { disk, next, write }: CrashPoint,
-  random: ReturnType<typeof createRandom>,
+  rng: Rng,
   everyBytes = 1,
 ): Generator<{ readonly disk: SimulatedDisk; readonly what: string }> {
   const crashed = (survival: Survival, bytes: number): SimulatedDisk => {
@@ -195,7 +195,7 @@ export function* disksAfter(
     }
   }
   for (let sample = 0; sample < (length === 0 ? 2 : 12); sample++) {
-    const survival = randomSurvival(random, noFaults);
+    const survival = randomSurvival(rng, noFaults);
     yield { disk: crashed(survival, length), what: `${next}: sample ${sample}` };
   }
 }
@@ -239,10 +239,10 @@ export async function crashAtEveryByte(
   points: readonly StoreCrashPoint[],
   { everyBytes, continueEvery, crashesAgainEvery }: CrashSampling,
 ): Promise<number> {
-  const random = createRandom(2);
+  const rng = new Rng(2);
   let crashes = 0;
   for (const point of points) {
-    for (const { disk, what } of disksAfter(point, random, everyBytes)) {
+    for (const { disk, what } of disksAfter(point, rng, everyBytes)) {
       crashes++;
       const copy = crashes % crashesAgainEvery === 0 ? disk.copy() : null;
       const problem = await problemAfter(open, point.model, disk, crashes % continueEvery === 0);
@@ -260,12 +260,12 @@ async function crashAgain(
   disk: SimulatedDisk,
   before: string,
 ): Promise<number> {
-  const random = createRandom(3);
+  const rng = new Rng(3);
   const points: CrashPoint[] = [];
   await open(recordDisk(disk, (point) => points.push(point))).load();
   let crashes = 0;
   for (const point of points) {
-    for (const { disk: crashed, what } of disksAfter(point, random, 61)) {
+    for (const { disk: crashed, what } of disksAfter(point, rng, 61)) {
       const problem = await problemAfter(open, model, crashed, crashes % 5 === 0);
       assert.equal(problem, null, `a crash before "${before}", and one before "${what}"`);
       crashes++;

@@ -9,10 +9,10 @@ import { test } from 'node:test';
 import { mountDisk } from '../../src/lab/model/disk/mounted-disk.ts';
 import { SimulatedDisk } from '../../src/lab/model/disk/simulated-disk.ts';
 import { nothingSurvives } from '../../src/lab/model/disk/survival.ts';
+import { Rng } from '../../src/lab/model/rng.ts';
 import { settled, VirtualClock } from '../../src/lab/model/time/virtual-clock.ts';
 import { command, hardState } from '../../src/persistence/conformance/samples.ts';
 import { FileStore } from '../../src/persistence/file-store.ts';
-import { createRandom } from '../../src/raft/index.ts';
 import { persist, textFormat } from './text-commands.ts';
 
 const noFaults = { diskMs: 0, diskFailure: 0, syncFailure: 0, lostWrites: 1, looseSectors: 0 };
@@ -31,8 +31,8 @@ function storeOn(disk: SimulatedDisk): FileStore<string> {
 // In some of these cases a segment fills up, so the failing fsync is that of its end record or of the next segment.
 for (let before = 1; before <= 8; before++) {
   test(`data recovered after a failed fsync is made durable (earlier entries: ${before})`, async () => {
-    const random = createRandom(before);
-    const disk = new SimulatedDisk({ clock: new VirtualClock(), random, faults: noFaults });
+    const rng = new Rng(before);
+    const disk = new SimulatedDisk({ clock: new VirtualClock(), rng, faults: noFaults });
     const first = storeOn(disk);
     await first.load();
     for (let index = 1; index <= before; index++) {

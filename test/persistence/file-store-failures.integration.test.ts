@@ -2,6 +2,7 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { Rng } from '../../src/lab/model/rng.ts';
 import { VirtualClock } from '../../src/lab/model/time/virtual-clock.ts';
 import { noFaults } from '../../src/lab/simulate/raft/faults.ts';
 import type { FileFaults } from '../../src/lab/simulate/raft/node-log-store.ts';
@@ -11,12 +12,8 @@ import {
   asLogIndex,
   asNodeId,
   asTerm,
-  createRandom,
   type Entry,
   membershipOf,
-  nextFraction,
-  nextInteger,
-  type Random,
   type SnapshotMeta,
 } from '../../src/raft/index.ts';
 import { textFormat } from './text-commands.ts';
@@ -31,16 +28,16 @@ const nothing: StoreWrite<string> = {
 /** One incarnation: issues random operations, as a node might, until the store or the process fails. */
 class Incarnation {
   readonly #store: SimulatedFileStore<string>;
-  readonly #random: Random;
+  readonly #rng: Rng;
   readonly #term: number;
   #snapshot: number;
   #last: number;
   acknowledged = 0;
   hasFailed = false;
 
-  constructor(store: SimulatedFileStore<string>, random: Random, state: StoredState<string>) {
+  constructor(store: SimulatedFileStore<string>, rng: Rng, state: StoredState<string>) {
     this.#store = store;
-    this.#random = random;
+    this.#rng = rng;
     this.#snapshot = state.snapshot?.meta.index ?? 0;
     this.#last = Math.max(this.#snapshot, state.entries.at(-1)?.index ?? 0);
     this.#term = Math.max(state.hardState.currentTerm, state.entries.at(-1)?.term ?? 0) + 1;
@@ -49,7 +46,7 @@ class Incarnation {
   }
 
   step(): void {
-    const roll = nextFraction(this.#random);
+    const roll = this.#rng.fraction();
     if (roll < 0.6) return this.#append();
     if (roll < 0.75) return this.#truncate();
     if (roll < 0.9) return this.#save();
@@ -64,19 +61,19 @@ class Incarnation {
   }
 
   #entry(): Entry<string> {
-    const command = 'x'.repeat(nextInteger(this.#random, 0, 200));
+    const command = 'x'.repeat(this.#rng.below(200));
     const index = asLogIndex(++this.#last);
     return { kind: 'command', index, term: asTerm(this.#term), command, bytes: command.length };
   }
 
   #append(): void {
-    const count = nextInteger(this.#random, 1, 4);
+    const count = this.#rng.integer(1, 4);
     this.#write({ entries: Array.from({ length: count }, () => this.#entry()) });
   }
 
   #truncate(): void {
     if (this.#last === this.#snapshot) return;
-    const from = nextInteger(this.#random, this.#snapshot + 1, this.#last + 1);
+    const from = this.#rng.integer(this.#snapshot + 1, this.#last + 1);
     this.#last = from - 1;
     this.#write({ truncateFrom: asLogIndex(from), entries: [this.#entry()] });
   }
@@ -96,7 +93,7 @@ class Incarnation {
   }
 
   #install(): void {
-    const snapshot = this.#meta(this.#last + nextInteger(this.#random, 1, 9));
+    const snapshot = this.#meta(this.#last + this.#rng.integer(1, 9));
     this.#snapshot = snapshot.index;
     this.#last = snapshot.index;
     const data = textFormat.encode(`received at ${snapshot.index}`);
@@ -109,13 +106,13 @@ class Incarnation {
 /** Runs several incarnations of a store on one disk. Returns the violations found and operation counts. */
 async function runSeed(seed: number, faults: Partial<FileFaults>) {
   const clock = new VirtualClock();
-  const random = createRandom(seed);
+  const rng = new Rng(seed);
   const complaints: string[] = [];
   let [acknowledged, failures] = [0, 0];
   const store = new SimulatedFileStore<string>({
     node: 'n1',
     clock,
-    random: createRandom(seed + 1_000_000),
+    rng: new Rng(seed + 1_000_000),
     faults: { ...noFaults, files: 1, segmentBytes: 700, ...faults },
     format: textFormat,
     observer: { onDurable() {}, onSnapshot() {} },
@@ -124,7 +121,7 @@ async function runSeed(seed: number, faults: Partial<FileFaults>) {
     onTurn() {},
   });
   for (let number = 0; number < 6; number++) {
-    let [actions, hasCrashed] = [nextInteger(random, 0, 200), false];
+    let [actions, hasCrashed] = [rng.below(200), false];
     const crash = (): void => {
       hasCrashed = true;
       store.crash();
@@ -137,13 +134,13 @@ async function runSeed(seed: number, faults: Partial<FileFaults>) {
     let incarnation: Incarnation | null = null;
     void store.load(mayContinue).then(
       (state) => {
-        incarnation = new Incarnation(store, random, state);
+        incarnation = new Incarnation(store, rng, state);
       },
       () => {},
     );
     for (let step = 0; step < 40 && !hasCrashed; step++) {
       // Some operations are issued concurrently.
-      if (step === 0 || nextFraction(random) < 0.5) await clock.advance(30);
+      if (step === 0 || rng.chance(0.5)) await clock.advance(30);
       if (incarnation === null || hasCrashed) continue;
       const { hasFailed }: Incarnation = incarnation;
       if (hasFailed) break;

@@ -7,10 +7,11 @@ import { test } from 'node:test';
 import { mountDisk } from '../../src/lab/model/disk/mounted-disk.ts';
 import { SimulatedDisk } from '../../src/lab/model/disk/simulated-disk.ts';
 import { nothingSurvives } from '../../src/lab/model/disk/survival.ts';
+import { Rng } from '../../src/lab/model/rng.ts';
 import { settled, VirtualClock } from '../../src/lab/model/time/virtual-clock.ts';
 import { command, metaAt, text } from '../../src/persistence/conformance/samples.ts';
 import { FileStore } from '../../src/persistence/file-store.ts';
-import { asLogIndex, createRandom } from '../../src/raft/index.ts';
+import { asLogIndex } from '../../src/raft/index.ts';
 import { type CrashPoint, recordDisk } from './recorded-disk.ts';
 import { textFormat } from './text-commands.ts';
 
@@ -21,8 +22,8 @@ async function openStore(
   onPoint: (point: CrashPoint) => void,
   mayReadSnapshots: Promise<void> = Promise.resolve(),
 ) {
-  const random = createRandom(1);
-  const disk = new SimulatedDisk({ clock: new VirtualClock(), random, faults: noFaults });
+  const rng = new Rng(1);
+  const disk = new SimulatedDisk({ clock: new VirtualClock(), rng, faults: noFaults });
   const recorded = recordDisk(disk, onPoint);
   const store = new FileStore<string>({
     disk: {
@@ -97,7 +98,7 @@ test('a segment is not removed before the next one has its first record', async 
 
 test('a write that arrives during an fsync waits for the next fsync', async () => {
   const clock = new VirtualClock();
-  const disk = new SimulatedDisk({ clock, random: createRandom(1), faults: noFaults });
+  const disk = new SimulatedDisk({ clock, rng: new Rng(1), faults: noFaults });
   const store = new FileStore<string>({ disk: mountDisk(disk), node: 'n1', format: textFormat });
   await store.load();
   disk.faults = { ...noFaults, diskMs: 10 };
@@ -139,7 +140,7 @@ test('a replaced snapshot is removed only after its reads have finished', async 
 
 test('after a process kill, FileStore fsyncs the directory before it continues', async () => {
   const clock = new VirtualClock();
-  const disk = new SimulatedDisk({ clock, random: createRandom(1), faults: noFaults });
+  const disk = new SimulatedDisk({ clock, rng: new Rng(1), faults: noFaults });
   const crashedDisks: SimulatedDisk[] = [];
   const options = { node: 'n1', format: textFormat, segmentBytes: 1200 };
   const first = new FileStore<string>({

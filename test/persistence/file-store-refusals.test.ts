@@ -4,13 +4,13 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { mountDisk } from '../../src/lab/model/disk/mounted-disk.ts';
 import { SimulatedDisk } from '../../src/lab/model/disk/simulated-disk.ts';
+import { Rng } from '../../src/lab/model/rng.ts';
 import { VirtualClock } from '../../src/lab/model/time/virtual-clock.ts';
 import { command } from '../../src/persistence/conformance/samples.ts';
 import { FileStore } from '../../src/persistence/file-store.ts';
 import { crc32c } from '../../src/persistence/integrity/crc32c.ts';
 import type { FileStoreOptions } from '../../src/persistence/open-store.ts';
 import { planRepair } from '../../src/persistence/repair/repair-plan.ts';
-import { createRandom } from '../../src/raft/index.ts';
 import { MemoryDisk } from './memory-disk.ts';
 import { RecordingWriter, storeOn as storeInMemory } from './recording-writer.ts';
 import { textFormat } from './text-commands.ts';
@@ -18,7 +18,7 @@ import { textFormat } from './text-commands.ts';
 const faults = { diskMs: 0, diskFailure: 0, syncFailure: 0, lostWrites: 1, looseSectors: 0 };
 
 function newDisk(): SimulatedDisk {
-  return new SimulatedDisk({ clock: new VirtualClock(), random: createRandom(1), faults });
+  return new SimulatedDisk({ clock: new VirtualClock(), rng: new Rng(1), faults });
 }
 
 function storeOn(

@@ -1,16 +1,17 @@
 /** Clusters with identity guards on virtual time, for step-by-step test scenarios. */
 
 import assert from 'node:assert/strict';
+import { Rng } from '../../../src/lab/model/rng.ts';
 import { VirtualClock } from '../../../src/lab/model/time/virtual-clock.ts';
-import { asNodeId, createRandom } from '../../../src/raft/index.ts';
+import { asNodeId } from '../../../src/raft/index.ts';
 import type { Operation } from '../../../src/replica/index.ts';
 import { createSite, Machine, type World } from '../../rigs/identity-simulator/site.ts';
 import { Hosts } from '../../rigs/network/hosts.ts';
 
 export class Scenario implements World {
   readonly clock: VirtualClock = new VirtualClock();
-  readonly random: World['random'] = createRandom(1);
-  readonly hosts: Hosts = new Hosts(this.clock, this.random, 1);
+  readonly rng: World['rng'] = new Rng(1);
+  readonly hosts: Hosts = new Hosts(this.clock, this.rng, 1);
   readonly diskMs: number = 1;
   readonly snapshotEntries: number = 1000;
   readonly log: World['log'] = () => {};

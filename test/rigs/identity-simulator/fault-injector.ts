@@ -20,8 +20,7 @@ import {
 import { mountDisk } from '../../../src/lab/model/disk/mounted-disk.ts';
 import type { SimulatedDisk } from '../../../src/lab/model/disk/simulated-disk.ts';
 import { nothingSurvives } from '../../../src/lab/model/disk/survival.ts';
-import { shuffle } from '../../../src/lab/model/faults/targets.ts';
-import { asNodeId, majority, nextFraction, nextInteger } from '../../../src/raft/index.ts';
+import { asNodeId, majority } from '../../../src/raft/index.ts';
 import { Machine, type World } from './site.ts';
 
 export const faultKinds = [
@@ -76,8 +75,8 @@ export class FaultInjector {
 
   inject(fault: FaultKind): void {
     this.#recordRecoveries();
-    const [machine, ...others] = shuffle(this.#site, this.#world.random) as [Machine, ...Machine[]];
-    const targets = [machine, ...others.filter(() => this.#chance(0.4))];
+    const [machine, ...others] = this.#world.rng.shuffle(this.#site) as [Machine, ...Machine[]];
+    const targets = [machine, ...others.filter(() => this.#world.rng.chance(0.4))];
     switch (fault) {
       case 'crash':
         for (const each of targets) this.#stopTemporarily(each);
@@ -103,16 +102,12 @@ export class FaultInjector {
     for (const machine of this.#site) machine.start();
   }
 
-  #chance(probability: number): boolean {
-    return nextFraction(this.#world.random) < probability;
-  }
-
-  #later(action: () => void, maxMs: number = this.#chance(0.5) ? 500 : 8000): void {
+  #later(action: () => void, maxMs: number = this.#world.rng.chance(0.5) ? 500 : 8000): void {
     const end = (): void => {
       if (this.#faultEnders.delete(end)) action();
     };
     this.#faultEnders.add(end);
-    this.#world.clock.after(nextInteger(this.#world.random, maxMs / 10, maxMs), end);
+    this.#world.clock.after(this.#world.rng.integer(maxMs / 10, maxMs), end);
   }
 
   #stopTemporarily(machine: Machine): void {
@@ -156,7 +151,7 @@ export class FaultInjector {
         if (copy !== undefined) this.#replaceDisk(machine, copy);
       }
     };
-    if (this.#chance(0.5)) return replaceDisks();
+    if (this.#world.rng.chance(0.5)) return replaceDisks();
     const others = this.#site.filter((other) => !machines.includes(other));
     const behind = others.slice(0, Math.max(0, majority(this.#site.length) - machines.length));
     for (const other of behind) other.stop();
@@ -172,7 +167,7 @@ export class FaultInjector {
   #replaceDisk(machine: Machine, copy: DiskCopy | null): void {
     if (!this.#isUnrestricted && !this.#mayLoseData(machine, copy)) return;
     const isAdmitted = bindingOf(savedCluster(machine), machine.node)?.isAdmitted === true;
-    const restoresOriginal = isAdmitted && !machine.hasLostData && this.#chance(0.3);
+    const restoresOriginal = isAdmitted && !machine.hasLostData && this.#world.rng.chance(0.3);
     const generation = generationOf(machine) + (isAdmitted ? 1 : 0);
     const original = restoresOriginal ? machine.disk : null;
     this.#stopTemporarily(machine);
@@ -274,7 +269,7 @@ export class FaultInjector {
     if (machine.hasLostData || savedCluster(machine) === null) return;
     const address = `${machine.address}-clone${++this.#cloneCount}`;
     const clone = new Machine(this.#world, machine.node, address, machine.addresses);
-    const isRedirected = this.#isUnrestricted && this.#chance(0.5);
+    const isRedirected = this.#isUnrestricted && this.#world.rng.chance(0.5);
     clone.disk = machine.copyDisk();
     clone.hasLostData = true;
     clone.start();
@@ -294,7 +289,9 @@ export class FaultInjector {
   #misroute(machine: Machine): void {
     const { hosts, log } = this.#world;
     const foreignMachine = this.#otherCluster.find(({ node }) => node === machine.node) as Machine;
-    const [from, to] = this.#chance(0.5) ? [machine, foreignMachine] : [foreignMachine, machine];
+    const [from, to] = this.#world.rng.chance(0.5)
+      ? [machine, foreignMachine]
+      : [foreignMachine, machine];
     log(`${from.address} is redirected to ${to.address}`);
     hosts.redirect(from.address, to.address);
     this.#later(() => {

@@ -5,16 +5,12 @@ import { startReplica } from '../../../src/cluster/startup/start-replica.ts';
 import { type Network, sessionFormat } from '../../../src/cluster/transport/index.ts';
 import { mountDisk } from '../../../src/lab/model/disk/mounted-disk.ts';
 import type { SimulatedDisk } from '../../../src/lab/model/disk/simulated-disk.ts';
+import type { Rng } from '../../../src/lab/model/rng.ts';
 import { NodeClock } from '../../../src/lab/model/time/node-clock.ts';
 import type { StateMachine } from '../../../src/machine/machine.ts';
 import { SessionMachine } from '../../../src/machine/sessions.ts';
 import { FileStore } from '../../../src/persistence/index.ts';
-import {
-  defaultSettings,
-  nextInteger,
-  type RaftView,
-  type Random,
-} from '../../../src/raft/index.ts';
+import { defaultSettings, type RaftView } from '../../../src/raft/index.ts';
 import type { Clock, Replica } from '../../../src/replica/index.ts';
 
 export interface ProcessOptions {
@@ -23,7 +19,7 @@ export interface ProcessOptions {
   readonly disk: SimulatedDisk;
   readonly network: Network;
   readonly clock: Clock;
-  readonly random: Random;
+  readonly rng: Rng;
   readonly snapshotEntries: number;
   readonly mayRejoin: boolean;
   /** Called before the state machine appends `write` to the `earlier` writes. */
@@ -77,9 +73,9 @@ export class Process {
   checkFiles: () => Promise<void> = async () => {};
 
   constructor(options: ProcessOptions) {
-    const { node, initialMembers, random, mayRejoin, onAdmissionStatus, onHalted } = options;
+    const { node, initialMembers, rng, mayRejoin, onAdmissionStatus, onHalted } = options;
     const disk = mountDisk(options.disk);
-    const createId = (): string => nextInteger(random, 0, 2 ** 31).toString(16);
+    const createId = (): string => rng.seed().toString(16);
     this.clock = new NodeClock({ clock: options.clock, rate: 1, deferMs: 0 });
     this.guard = new Guard({
       node,
@@ -103,7 +99,7 @@ export class Process {
   }
 
   async #start(options: ProcessOptions, store: FileStore<LoggedCommand>): Promise<void> {
-    const { node, initialMembers, network, random, snapshotEntries, onApply, onHalted } = options;
+    const { node, initialMembers, network, rng, snapshotEntries, onApply, onHalted } = options;
     const { guard, clock } = this;
     const sizeOf = ({ length }: string): number => length;
     this.replica = await startReplica<string, null, string>({
@@ -113,7 +109,7 @@ export class Process {
       clock,
       store,
       sizeOf,
-      seed: nextInteger(random, 0, 2 ** 31),
+      seed: rng.seed(),
       settings: { ...defaultSettings, snapshotEntries, trailingEntries: 5 },
       machine: new SessionMachine(new Journal(onApply), { sizeOf, results: text }),
       links: {

@@ -5,14 +5,9 @@
  * be treated as having lost data, and every host must end up as a voter.
  */
 
+import { Rng } from '../../../src/lab/model/rng.ts';
 import { VirtualClock } from '../../../src/lab/model/time/virtual-clock.ts';
-import {
-  asNodeId,
-  createRandom,
-  nextFraction,
-  nextInteger,
-  type Random,
-} from '../../../src/raft/index.ts';
+import { asNodeId } from '../../../src/raft/index.ts';
 import { Hosts } from '../network/hosts.ts';
 import { FaultInjector, type FaultKind, faultKinds, savedCluster } from './fault-injector.ts';
 import { createSite, type Machine, type World } from './site.ts';
@@ -45,7 +40,7 @@ export function simulateIdentity(seed: number): Promise<IdentityResult> {
 class Run {
   readonly #seed: number;
   readonly #clock = new VirtualClock();
-  readonly #random: Random;
+  readonly #rng: Rng;
   readonly #isUnrestricted: boolean;
   readonly #site: readonly Machine[];
   readonly #otherCluster: readonly Machine[];
@@ -61,17 +56,17 @@ class Run {
   #writes = 0;
 
   constructor(seed: number) {
-    const random = createRandom(seed);
+    const rng = new Rng(seed);
     const clock = this.#clock;
     this.#seed = seed;
-    this.#random = random;
-    this.#isUnrestricted = nextFraction(random) < 0.3;
+    this.#rng = rng;
+    this.#isUnrestricted = rng.chance(0.3);
     const world: World = {
       clock,
-      random,
-      hosts: new Hosts(clock, random, this.#pick([1, 5, 20])),
-      diskMs: this.#pick([0, 2, 20]),
-      snapshotEntries: this.#pick([10, 1000]),
+      rng,
+      hosts: new Hosts(clock, rng, this.#rng.pick([1, 5, 20])),
+      diskMs: this.#rng.pick([0, 2, 20]),
+      snapshotEntries: this.#rng.pick([10, 1000]),
       log: (line) => this.#log(line),
       onApply: (machine, write, earlier) => this.#checkPosition(machine, write, earlier),
       onAdmissionStatus: (machine, admissionStatus) => {
@@ -89,7 +84,7 @@ class Run {
         else this.#fail('no node stops by itself', `${address}: ${reason}`);
       },
     };
-    const count = this.#pick([3, 3, 5]);
+    const count = this.#rng.pick([3, 3, 5]);
     this.#site = createSite(world, 'a', count);
     this.#otherCluster = createSite(world, 'b', count);
     this.#faults = new FaultInjector(world, this.#site, this.#otherCluster, this.#isUnrestricted);
@@ -97,16 +92,16 @@ class Run {
 
   async run(): Promise<IdentityResult> {
     const clock = this.#clock;
-    const kinds = faultKinds.filter(() => nextFraction(this.#random) < 0.7);
+    const kinds = faultKinds.filter(() => this.#rng.chance(0.7));
     const hasOtherCluster = kinds.includes('stranger');
     clock.every(requestIntervalMs, () => this.#sendRequests());
     if (hasOtherCluster) {
       for (const machine of this.#otherCluster) machine.start();
       await this.#untilServing(this.#otherCluster, recoveryMs);
     }
-    const spreadMs = this.#pick([10, 1000, 5000]);
+    const spreadMs = this.#rng.pick([10, 1000, 5000]);
     for (const machine of this.#site) {
-      clock.after(nextInteger(this.#random, 0, spreadMs), () => machine.start());
+      clock.after(this.#rng.below(spreadMs), () => machine.start());
     }
     await this.#injectFaults(kinds);
     this.#log('the faults end');
@@ -124,15 +119,15 @@ class Run {
 
   async #injectFaults(kinds: readonly FaultKind[]): Promise<void> {
     const endMs = this.#clock.now() + faultPhaseMs;
-    const everyMs = this.#pick([500, 1500, 4000]);
-    const stopCopying = this.#clock.every(this.#pick(copyIntervalsMs), () =>
+    const everyMs = this.#rng.pick([500, 1500, 4000]);
+    const stopCopying = this.#clock.every(this.#rng.pick(copyIntervalsMs), () =>
       this.#faults.takeCopies(),
     );
     // Bootstrap is brief, so some runs inject faults more often at the start.
-    let early = this.#pick([0, 4]);
+    let early = this.#rng.pick([0, 4]);
     while (kinds.length > 0 && this.#clock.now() < endMs && this.#violation === null) {
-      await this.#advance(nextInteger(this.#random, 0, early-- > 0 ? 100 : everyMs));
-      this.#faults.inject(this.#pick(kinds));
+      await this.#advance(this.#rng.below(early-- > 0 ? 100 : everyMs));
+      this.#faults.inject(this.#rng.pick(kinds));
     }
     stopCopying();
   }
@@ -228,7 +223,7 @@ class Run {
     const all = [...this.#site, ...this.#otherCluster, ...this.#faults.clones];
     const running = all.filter(({ process }) => process?.replica);
     if (running.length === 0) return;
-    const [writer, reader] = [this.#pick(running), this.#pick(running)];
+    const [writer, reader] = [this.#rng.pick(running), this.#rng.pick(running)];
     const command = `${writer.address}#${++this.#writes}`;
     void writer.process?.replica
       ?.submit({ kind: 'command', command }, timeoutMs)
@@ -262,10 +257,6 @@ class Run {
     if (known === position) return;
     const detail = `${address} applies ${write} after ${position}, and another node after ${known}`;
     this.#fail('diverged logs are never combined', detail);
-  }
-
-  #pick<Item>(items: readonly Item[]): Item {
-    return items[nextInteger(this.#random, 0, items.length)] as Item;
   }
 
   #log(line: string): void {

@@ -2,14 +2,14 @@
 
 import type { Standing } from '../../../src/cluster/identity/index.ts';
 import { SimulatedDisk } from '../../../src/lab/model/disk/simulated-disk.ts';
-import { nextFraction, type Random } from '../../../src/raft/index.ts';
+import type { Rng } from '../../../src/lab/model/rng.ts';
 import type { Clock } from '../../../src/replica/index.ts';
 import type { Hosts } from '../network/hosts.ts';
 import { Process } from './process.ts';
 
 export interface World {
   readonly clock: Clock;
-  readonly random: Random;
+  readonly rng: Rng;
   readonly hosts: Hosts;
   readonly diskMs: number;
   readonly snapshotEntries: number;
@@ -44,9 +44,9 @@ export class Machine {
   }
 
   newDisk(): SimulatedDisk {
-    const { clock, random, diskMs } = this.#world;
+    const { clock, rng, diskMs } = this.#world;
     const faults = { diskMs, diskFailure: 0, syncFailure: 0, lostWrites: 0.5, looseSectors: 0 };
-    return new SimulatedDisk({ clock, random, faults });
+    return new SimulatedDisk({ clock, rng, faults });
   }
 
   /** Returns a crash-consistent copy of the disk, like a volume snapshot. */
@@ -80,8 +80,8 @@ export class Machine {
   stop(): void {
     const { process } = this;
     if (process === null) return;
-    const { random, hosts, log } = this.#world;
-    const isPowerCut = nextFraction(random) < 0.3;
+    const { rng, hosts, log } = this.#world;
+    const isPowerCut = rng.chance(0.3);
     log(`${this.address} ${isPowerCut ? 'loses power' : 'is killed'}`);
     this.process = null;
     process.clock.end();

@@ -1,6 +1,6 @@
 /** The parameters of one simulation of the library, generated from a seed. */
 
-import type { Rng } from '../store-simulator/rng.ts';
+import type { Rng } from '../../../src/lab/model/rng.ts';
 
 /** The steps that a run can take. Each names a function in operations.ts, upgrades.ts, membership.ts, disasters.ts or bugs.ts. */
 export const stepNames = [

@@ -2,8 +2,8 @@
 
 import { silenceMs } from '../../../src/cluster/transport/tcp/options.ts';
 import { messageOf } from '../../../src/common/message-of.ts';
+import { Rng } from '../../../src/lab/model/rng.ts';
 import { startNodeOn } from '../../../src/library/node/assemble-node.ts';
-import { Rng } from '../store-simulator/rng.ts';
 import * as bugs from './bugs.ts';
 import { Clients } from './clients.ts';
 import { Cluster } from './cluster.ts';

@@ -79,7 +79,7 @@ export class Server {
     this.build = cluster.build;
     this.backup = cluster.backup;
     this.#file = initialState(cluster.build);
-    this.volume = new Volume(dataDirectory, { clock, random: rng.random, faults });
+    this.volume = new Volume(dataDirectory, { clock, rng, faults });
   }
 
   get node(): SimulatedNode | null {

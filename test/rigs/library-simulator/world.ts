@@ -1,9 +1,9 @@
 /** The shared state of one simulation: time, randomness, the network, the trace and the violations. */
 
+import type { Rng } from '../../../src/lab/model/rng.ts';
 import { VirtualClock } from '../../../src/lab/model/time/virtual-clock.ts';
 import type { startNodeOn } from '../../../src/library/node/assemble-node.ts';
 import { Hosts } from '../network/hosts.ts';
-import type { Rng } from '../store-simulator/rng.ts';
 import type { Plan } from './plan.ts';
 
 export const rules = {
@@ -46,7 +46,7 @@ export class World {
     this.rng = rng;
     this.plan = plan;
     this.startNode = startNode;
-    this.hosts = new Hosts(this.clock, rng.random, plan.latencyMs);
+    this.hosts = new Hosts(this.clock, rng, plan.latencyMs);
   }
 
   log(line: string): void {

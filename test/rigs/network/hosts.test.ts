@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { Network } from '../../../src/cluster/transport/index.ts';
+import { Rng } from '../../../src/lab/model/rng.ts';
 import { VirtualClock } from '../../../src/lab/model/time/virtual-clock.ts';
 import { createRandom } from '../../../src/raft/index.ts';
 import { Hosts } from './hosts.ts';
@@ -8,8 +9,8 @@ import { Hosts } from './hosts.ts';
 /** Connects n1 to n2. Each of n1's connection attempts first waits `lookupMs` for a DNS lookup. */
 async function connectTwoHosts(lookupMs = 0) {
   const clock = new VirtualClock();
-  const random = createRandom(1);
-  const hosts = new Hosts(clock, random, 1);
+  const rng = new Rng(1);
+  const hosts = new Hosts(clock, rng, 1);
   const addresses = new Map(['n1', 'n2'].map((node) => [node, node]));
   const counts = { connections: 0 };
   const observer = {
@@ -23,7 +24,7 @@ async function connectTwoHosts(lookupMs = 0) {
       cluster: '',
       isDurable: true,
       clock,
-      random,
+      random: createRandom(1),
       receive() {},
       lost() {},
       added() {},

@@ -8,7 +8,7 @@ import { ConnectionError } from '../../../src/cluster/transport/index.ts';
 import { LinkMeter } from '../../../src/cluster/transport/link-meter.ts';
 import type { DiscoveryReply } from '../../../src/cluster/transport/tcp/discovery.ts';
 import { maxClosedPortRetryMs, maxRetryMs } from '../../../src/cluster/transport/tcp/options.ts';
-import { nextFraction, type Random } from '../../../src/raft/index.ts';
+import type { Rng } from '../../../src/lab/model/rng.ts';
 import type { Clock } from '../../../src/replica/index.ts';
 import {
   Connection,
@@ -40,7 +40,7 @@ const timedOut = new ConnectionError('unreachable', 'the attempt to connect time
 
 export class Hosts {
   readonly #clock: Clock;
-  readonly #random: Random;
+  readonly #rng: Rng;
   readonly #latencyMs: number;
   readonly #links: LinkOptions;
   readonly #hosts = new Map<string, Host>();
@@ -51,9 +51,9 @@ export class Hosts {
   #isBlackHole: (from: string, to: string) => boolean = () => false;
 
   /** @param latencyMs the mean delay of a packet, in addition to the delay of its link */
-  constructor(clock: Clock, random: Random, latencyMs: number, links: LinkOptions = {}) {
+  constructor(clock: Clock, rng: Rng, latencyMs: number, links: LinkOptions = {}) {
     this.#clock = clock;
-    this.#random = random;
+    this.#rng = rng;
     this.#latencyMs = latencyMs;
     this.#links = links;
   }
@@ -79,7 +79,7 @@ export class Hosts {
       let isPadded = false;
       const reconnect = (retryMs: number, needsPadding: boolean): void => {
         isPadded = needsPadding;
-        clock.after(retryMs * (1 - nextFraction(this.#random) / 2), dial);
+        clock.after(retryMs * (1 - this.#rng.fraction() / 2), dial);
       };
       const connect = (): void => {
         const at = addresses.get(peer);
@@ -154,7 +154,7 @@ export class Hosts {
     if (known !== undefined) return known;
     const wire = new Wire({
       clock: this.#clock,
-      random: this.#random,
+      rng: this.#rng,
       link: linkOf?.(from, to) ?? perfectLink,
       jitterMs: 2 * this.#latencyMs,
       onLost: (delayMs) => onPacketLost?.(from, to, delayMs),
@@ -170,7 +170,7 @@ export class Hosts {
     const [acceptor, out] = [this.#hosts.get(to), this.#wire(from, to)];
     const connection = new Connection(options);
     if (acceptor === undefined) {
-      const jitterMs = 2 * this.#latencyMs * nextFraction(this.#random);
+      const jitterMs = this.#rng.around(this.#latencyMs);
       connection.error = portClosed;
       connection.break(out.link.roundTripMs + jitterMs, maxClosedPortRetryMs);
     } else if (this.#isCut(options.dialer, acceptor)) {

@@ -1,14 +1,14 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { Rng } from '../../../src/lab/model/rng.ts';
 import { VirtualClock } from '../../../src/lab/model/time/virtual-clock.ts';
-import { createRandom } from '../../../src/raft/index.ts';
 import { type Link, packetBytes, perfectLink, Wire } from './wire.ts';
 
 /** Writes to the streams of a wire, and returns the arrival time of each write, in whole milliseconds. */
 function arrivals(link: Partial<Link>, streams: readonly (readonly number[])[]): number[][] {
   const clock = new VirtualClock();
-  const random = createRandom(1);
-  const wire = new Wire({ clock, random, link: { ...perfectLink, ...link }, jitterMs: 0 });
+  const rng = new Rng(1);
+  const wire = new Wire({ clock, rng, link: { ...perfectLink, ...link }, jitterMs: 0 });
   const times = streams.map((writes) => {
     const stream = wire.open(clock);
     const streamTimes: number[] = [];

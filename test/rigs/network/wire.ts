@@ -6,7 +6,7 @@
  * except in an MTU black hole.
  */
 
-import { nextFraction, type Random } from '../../../src/raft/index.ts';
+import type { Rng } from '../../../src/lab/model/rng.ts';
 import type { Clock } from '../../../src/replica/index.ts';
 
 /** The properties of a network link, which apply to both directions. */
@@ -44,7 +44,7 @@ const blackHoleBytes = 1400;
 
 export interface WireOptions {
   readonly clock: Clock;
-  readonly random: Random;
+  readonly rng: Rng;
   readonly link: Link;
   /** The maximum random delay that is added to each packet. */
   readonly jitterMs: number;
@@ -156,9 +156,9 @@ export class Wire {
   }
 
   #travelMs(followingBytes: number): number {
-    const { random, link, jitterMs, onLost } = this.#options;
-    const usualMs = link.roundTripMs / 2 + jitterMs * nextFraction(random);
-    if (link.loss === 0 || nextFraction(random) >= link.loss) return usualMs;
+    const { rng, link, jitterMs, onLost } = this.#options;
+    const usualMs = link.roundTripMs / 2 + jitterMs * rng.fraction();
+    if (link.loss === 0 || rng.fraction() >= link.loss) return usualMs;
     const isFastRetransmit = followingBytes >= fastRetransmitPackets * packetBytes;
     const delayMs = isFastRetransmit ? link.roundTripMs : retransmissionMs(link);
     onLost?.(delayMs);

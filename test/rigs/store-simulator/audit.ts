@@ -1,5 +1,6 @@
 /** The final checks of a run. After the faults have ended, each member's state must match the model. */
 
+import { Rng } from '../../../src/lab/model/rng.ts';
 import {
   headerResponse,
   putRequest,
@@ -31,7 +32,6 @@ import { addMember, checkStatus, disarmNoSpace, hasNoAlarm, uncheckedCall } from
 import { hasSlowNetwork } from './plan.ts';
 import { RecoveryTest } from './recovery.ts';
 import { Requests } from './requests.ts';
-import { Rng } from './rng.ts';
 import { checkSizeEstimate } from './size-estimate.ts';
 import {
   clearAndPut,

@@ -1,5 +1,6 @@
 /** The hosts of a simulated store cluster, and the faults that can be injected into them. */
 
+import { Rng } from '../../../src/lab/model/rng.ts';
 import { Hosts } from '../network/hosts.ts';
 import { perfectLink } from '../network/wire.ts';
 import { ActiveFaults } from './active-faults.ts';
@@ -9,7 +10,6 @@ import type { ModelHistory } from './model-history.ts';
 import { gracePeriodMs, linkName } from './network.ts';
 import { hasSlowNetwork, memberNameAt, minSupportedDiskFiles, type Plan } from './plan.ts';
 import { RetransmissionCheck } from './retransmissions.ts';
-import { Rng } from './rng.ts';
 import type { World } from './world.ts';
 
 const initialClusterFlag = (machines: readonly Machine[]): string =>
@@ -40,7 +40,7 @@ export class Cluster {
     this.elections = new ElectionChecker(world, this.activeFaults);
     // Check for retransmissions only in slow-network runs. In other runs, tiny limits make members drop large messages.
     const retransmissions = hasSlowNetwork(plan) ? new RetransmissionCheck(world) : null;
-    this.#hosts = new Hosts(world.clock, rng.random, plan.latencyMs, {
+    this.#hosts = new Hosts(world.clock, rng, plan.latencyMs, {
       linkOf: (from, to) =>
         plan.network.links.get(linkName(nameAt(from), nameAt(to))) ?? perfectLink,
       onSent: (sent) => {

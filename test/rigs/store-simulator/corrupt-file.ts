@@ -1,11 +1,12 @@
-/** Corrupts one file of a member: flips a bit, truncates the file, or removes it. */
+/** Corrupts one file of a simulated member, and tracks whether the member still needs the corrupted data. */
 
 import { basename, extname, join } from 'node:path';
 import type { SimulatedFile } from '../../../src/lab/model/disk/simulated-file.ts';
+import type { Rng } from '../../../src/lab/model/rng.ts';
 import { decodeManifest, manifestName } from '../../../src/store/lsm/manifest.ts';
 import { tableName } from '../../../src/store/lsm/table-format.ts';
 import { stateDirectory } from '../../../src/store/server/directory/state-directory.ts';
-import type { Rng } from './rng.ts';
+import { corrupt, pickFile } from '../file-corruption.ts';
 import type { Volume } from './volume.ts';
 
 export interface FileCorruption {
@@ -23,9 +24,6 @@ export interface FileCorruption {
 
 const contentsOf = (file: SimulatedFile): Uint8Array => file.read(0, file.durableLength);
 
-/** Returns a file's name without its leading number, so that, for example, all WAL segments have the kind `.wal`. */
-const kindOf = (path: string): string => basename(path).replace(/^\d+/, '');
-
 /**
  * Corrupts a random file. The choice is by kind of file, regardless of size. Returns null if there are no files.
  *
@@ -41,44 +39,35 @@ export function corruptFile(
     .filter(
       (path) => volume.file(path)?.durableLength && !(skipsJsonFiles && path.includes('.json')),
     );
-  const kinds = new Set(paths.map(kindOf));
-  // Choose data files twice as often, because they need a full repair, whereas small files are rewritten from memory.
-  const kind = rng.pick([...kinds, ...[...kinds].filter((each) => each.startsWith('.'))]);
-  const path = rng.pick(paths.filter((each) => kindOf(each) === kind));
+  const path = pickFile(paths, rng);
   const file = path === undefined ? undefined : volume.file(path);
-  if (file === undefined) return null;
-  // Find the end of the data, because a preallocated WAL segment ends with unused zeros.
-  const usedBytes = contentsOf(file).findLastIndex((byte) => byte !== 0) + 1;
-  const at = rng.below(usedBytes > 0 && rng.chance(0.9) ? usedBytes : file.durableLength);
-  const corruptionKind = rng.pick(['flip', 'flip', 'cut', 'remove']);
+  if (path === undefined || file === undefined) return null;
+  const bytes = contentsOf(file);
+  const { kind, offset, isInData, text } = corrupt(
+    {
+      path,
+      bytes,
+      flip: (bit) => file.flip(bit),
+      truncate: (length) => file.truncate(length),
+      remove: () => volume.remove(path),
+    },
+    rng,
+  );
   const isReceived = extname(path) === '.part';
-  if (corruptionKind === 'remove') {
-    volume.remove(path);
-    return { text: `${path} is removed`, isCertain: () => false, isReceived };
-  }
+  if (kind === 'remove') return { text, isCertain: () => false, isReceived };
   const isInPlace = (): boolean => volume.file(path) === file;
-  if (corruptionKind === 'cut') {
-    file.truncate(at);
-    return {
-      text: `${path} is truncated at byte ${at} of ${usedBytes}`,
-      isCertain: () => false,
-      isReceived,
-      isInPlace,
-    };
-  }
-  const [originalByte] = file.read(at, 1);
-  file.flip(8 * at + rng.below(8));
-  const [corruptedByte] = file.read(at, 1);
+  const [corruptedByte] = file.read(offset, 1);
   // If the file has unsynced writes, they may overwrite the flipped bit, so the corruption may never be detected.
   const wasNeeded =
-    corruptedByte !== originalByte &&
-    at < usedBytes &&
+    kind === 'flip' &&
+    corruptedByte !== bytes[offset] &&
+    isInData &&
     file.length === file.durableLength &&
     isNeeded(volume, path);
+  const isUnchanged = (): boolean => isInPlace() && file.read(offset, 1)[0] === corruptedByte;
   return {
-    text: `${path} has a bit flipped in byte ${at} of ${usedBytes}`,
-    isCertain: () =>
-      wasNeeded && isInPlace() && file.read(at, 1)[0] === corruptedByte && isNeeded(volume, path),
+    text,
+    isCertain: () => wasNeeded && isUnchanged() && isNeeded(volume, path),
     isReceived,
     isInPlace,
   };

@@ -1,10 +1,10 @@
 /** The `corrupt` fault: chooses the members whose files are corrupted, and checks each automatic repair. */
 
+import { Rng } from '../../../src/lab/model/rng.ts';
 import type { RunContext } from './client.ts';
 import type { Cluster } from './cluster.ts';
 import { corruptFile } from './corrupt-file.ts';
 import type { Machine } from './machine.ts';
-import { Rng } from './rng.ts';
 
 /** How often to check for members that have been repaired, in milliseconds. */
 const pollIntervalMs = 20;

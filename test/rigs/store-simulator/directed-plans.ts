@@ -1,9 +1,9 @@
 /** Builds directed plans: fixed simulation plans that each provoke one situation, without relying on a lucky seed. */
 
+import { Rng } from '../../../src/lab/model/rng.ts';
 import type { Link } from '../network/wire.ts';
 import { perfectNetwork } from './network.ts';
 import type { Plan, StepKind } from './plan.ts';
-import { Rng } from './rng.ts';
 import { simulatePlan } from './run.ts';
 import type { RandomThresholds } from './thresholds.ts';
 

@@ -3,6 +3,7 @@
 import { dirname } from 'node:path';
 import type { Folders } from '../../../src/cluster/startup/folders.ts';
 import { formatAddress } from '../../../src/common/socket-address.ts';
+import type { Rng } from '../../../src/lab/model/rng.ts';
 import { ReadError } from '../../../src/persistence/disk/read-error.ts';
 import type { Clock } from '../../../src/replica/index.ts';
 import { dialAddressOf } from '../../../src/store/server/config/urls.ts';
@@ -12,7 +13,6 @@ import type { Host } from '../../../src/store/server/host.ts';
 import type { Hosts } from '../network/hosts.ts';
 import type { ThreadPoolModel } from './background-io-faults.ts';
 import { type Mount, mountFolder, mountTables } from './member-disk.ts';
-import type { Rng } from './rng.ts';
 import type { Volume } from './volume.ts';
 
 export interface HostOptions {

@@ -1,5 +1,6 @@
 /** Exercises the Lock and Election services. Each response must be correct at the revision in its header. */
 
+import type { Rng } from '../../../src/lab/model/rng.ts';
 import * as api from '../../../src/store/api/concurrency.ts';
 import * as kv from '../../../src/store/api/kv.ts';
 import { afterPrefix } from '../../../src/store/api/prefix.ts';
@@ -10,7 +11,6 @@ import { lockNames, lockWriteName, ownerOf } from './locks-model.ts';
 import type { State } from './model.ts';
 import type { HistoryEntry } from './model-history.ts';
 import { deletion, type Operation, type RpcResponse, transaction } from './operations.ts';
-import type { Rng } from './rng.ts';
 import { show } from './world.ts';
 
 /** A lock or election RPC. `needs` lists the equivalent KV operations, which determine the required permissions. */

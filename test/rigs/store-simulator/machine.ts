@@ -4,6 +4,7 @@
 
 import { join } from 'node:path';
 import { messageOf } from '../../../src/common/message-of.ts';
+import { Rng } from '../../../src/lab/model/rng.ts';
 import { NodeClock } from '../../../src/lab/model/time/node-clock.ts';
 import { Registry } from '../../../src/observe/metrics/index.ts';
 import type { Effect } from '../../../src/raft/index.ts';
@@ -27,7 +28,6 @@ import { type BackgroundIoFault, ThreadPoolModel } from './background-io-faults.
 import { Health } from './health.ts';
 import { simulatedHost } from './host.ts';
 import { classify, isFailure, type LogLine } from './log-lines.ts';
-import { Rng } from './rng.ts';
 import type { RandomThresholds } from './thresholds.ts';
 import { Volume } from './volume.ts';
 import { show, type World } from './world.ts';
@@ -130,7 +130,7 @@ export class Machine {
     this.health = new Health(name, world);
     this.volume = new Volume(`/nonexistent/${name}`, {
       clock: world.clock,
-      random: this.#rng.random,
+      rng: this.#rng,
       faults: { diskMs, diskFailure: 0, syncFailure: 0, lostWrites: 0.4, looseSectors: 0.3 },
     });
   }

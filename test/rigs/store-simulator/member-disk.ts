@@ -4,11 +4,11 @@
  */
 
 import { mountDisk } from '../../../src/lab/model/disk/mounted-disk.ts';
+import type { Rng } from '../../../src/lab/model/rng.ts';
 import type { Disk, DiskFile, ReadableFile } from '../../../src/persistence/disk/disk.ts';
 import type { DiskObserver } from '../../../src/persistence/index.ts';
 import type { Clock } from '../../../src/replica/index.ts';
 import type { ThreadPoolModel } from './background-io-faults.ts';
-import type { Rng } from './rng.ts';
 import type { Volume } from './volume.ts';
 
 export interface Mount {

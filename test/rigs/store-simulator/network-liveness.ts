@@ -3,6 +3,7 @@
  * operation must finish within a limit derived from the links. Meanwhile, clients keep using the other members.
  */
 
+import { Rng } from '../../../src/lab/model/rng.ts';
 import { putRequest } from '../../../src/store/api/kv.ts';
 import * as api from '../../../src/store/api/maintenance.ts';
 import type { RunContext } from './client.ts';
@@ -20,7 +21,6 @@ import {
 } from './network.ts';
 import { put } from './operations.ts';
 import { uncheckedCall } from './other-calls.ts';
-import { Rng } from './rng.ts';
 import { SteadyClients } from './steady-clients.ts';
 
 /** The number of large values that are written while a follower is down. */

@@ -3,6 +3,7 @@
 import { timeoutsToConnect } from '../../../src/cluster/transport/lanes.ts';
 import { slowLinkTimeoutMs } from '../../../src/cluster/transport/link-meter.ts';
 import { maxRetryMs, silenceMs } from '../../../src/cluster/transport/tcp/options.ts';
+import type { Rng } from '../../../src/lab/model/rng.ts';
 import {
   type Link,
   packetBytes,
@@ -10,7 +11,6 @@ import {
   retransmissionMs,
   sendingMs,
 } from '../network/wire.ts';
-import type { Rng } from './rng.ts';
 
 export interface Network {
   /** The links, keyed by names such as `n1-n3`. An unlisted link has no delay, loss or bandwidth limit. */

@@ -3,6 +3,7 @@
  * shrinker can remove steps without greatly changing what the others do.
  */
 
+import { Rng } from '../../../src/lab/model/rng.ts';
 import type { ThresholdName } from '../../../src/store/tuning/thresholds.ts';
 import {
   generateNetwork,
@@ -11,7 +12,6 @@ import {
   perfectNetwork,
   timerFlags,
 } from './network.ts';
-import { Rng } from './rng.ts';
 import { alwaysRandomized, generateThresholds, type RandomThresholds } from './thresholds.ts';
 import { generateTransientFault, type TransientFault } from './transient-faults.ts';
 

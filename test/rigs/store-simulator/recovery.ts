@@ -5,6 +5,7 @@
 
 import { join } from 'node:path';
 import { corruptFolder } from '../../../src/cluster/startup/corrupt-files.ts';
+import { Rng } from '../../../src/lab/model/rng.ts';
 import { putRequest, rangeRequest } from '../../../src/store/api/kv.ts';
 import { memberListResponse, memberUpdateRequest } from '../../../src/store/api/maintenance.ts';
 import { attemptAt } from './attempt.ts';
@@ -17,7 +18,6 @@ import { gracePeriodMs, outageMs, responseLimitMs, transferMs } from './network.
 import { put, range } from './operations.ts';
 import { uncheckedCall } from './other-calls.ts';
 import { RetryingClient } from './retrying-client.ts';
-import { Rng } from './rng.ts';
 import { runSteadyLoad } from './steady-load.ts';
 import { type Fault, faults, type Replacement, type TransientFault } from './transient-faults.ts';
 import { show } from './world.ts';

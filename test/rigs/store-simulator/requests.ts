@@ -1,11 +1,11 @@
 /** Generates random keys, values and requests. */
 
+import type { Rng } from '../../../src/lab/model/rng.ts';
 import * as kv from '../../../src/store/api/kv.ts';
 import { type WatchCreateRequest, watchCreateRequest } from '../../../src/store/api/watch.ts';
 import { filterByRange } from '../store-test/checker/model.ts';
 import type { Model } from './model.ts';
 import type { Plan } from './plan.ts';
-import type { Rng } from './rng.ts';
 
 type Keys = Pick<kv.RangeRequest, 'key' | 'rangeEnd'>;
 

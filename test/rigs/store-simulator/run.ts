@@ -19,6 +19,7 @@
  *     exemptions.ts                                the exceptions to these checks
  */
 
+import { Rng } from '../../../src/lab/model/rng.ts';
 import { settled } from '../../../src/lab/model/time/virtual-clock.ts';
 import { Audit } from './audit.ts';
 import type { RunContext } from './client.ts';
@@ -29,7 +30,6 @@ import { ModelHistory } from './model-history.ts';
 import { describeNetwork, gracePeriodMs } from './network.ts';
 import { drawPlan, type Plan, type Selection, select } from './plan.ts';
 import { RejectionRules } from './rejections.ts';
-import { Rng } from './rng.ts';
 import { SpaceRules } from './space-rules.ts';
 import { Workload } from './workload.ts';
 import { type CoveragePoint, type Violation, World } from './world.ts';

@@ -2,13 +2,13 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { Rng } from '../../../src/lab/model/rng.ts';
 import { Sizes } from '../../../src/store/mvcc/sizes.ts';
 import { repositoryFile, run } from '../../support/process.ts';
 import { integrationTest } from '../../support/tiers.ts';
 import { Cluster } from './cluster.ts';
 import { directedPlan, type PlanOverrides, repeat, selfRepairPlan } from './directed-plans.ts';
 import { type Exemption, exemptions } from './exemptions.ts';
-import { Rng } from './rng.ts';
 import { simulatePlan, simulateStore } from './run.ts';
 import { shrinkRun } from './shrink-run.ts';
 import { generateThresholds } from './thresholds.ts';

@@ -1,7 +1,7 @@
 /** Randomizes a member's thresholds (internal limits such as cache and batch sizes), like FoundationDB's knobs. */
 
+import { Rng } from '../../../src/lab/model/rng.ts';
 import type { ThresholdName, Thresholds } from '../../../src/store/tuning/thresholds.ts';
-import { Rng } from './rng.ts';
 
 export type RandomThresholds = Partial<Pick<Thresholds, ThresholdName>>;
 

@@ -1,8 +1,8 @@
 /** Defines the temporary faults, such as a slow or full disk, from which recovery.ts expects a cluster to recover. */
 
+import type { Rng } from '../../../src/lab/model/rng.ts';
 import type { BackgroundIoFault } from './background-io-faults.ts';
 import type { Machine } from './machine.ts';
-import type { Rng } from './rng.ts';
 
 /**
  * Begins a fault, and returns a function that ends it. All machines that share a fault get the same random sequence.

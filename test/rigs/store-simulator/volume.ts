@@ -10,7 +10,6 @@ import {
 } from '../../../src/lab/model/disk/simulated-disk.ts';
 import { SimulatedFile } from '../../../src/lab/model/disk/simulated-file.ts';
 import { NodeClock } from '../../../src/lab/model/time/node-clock.ts';
-import { nextFraction } from '../../../src/raft/index.ts';
 import type { Clock } from '../../../src/replica/index.ts';
 import {
   reserveDirectory,
@@ -142,8 +141,7 @@ export class Volume {
    * @throws Error when the read fails
    */
   read<Result>(result: Result, path?: string): Result {
-    if (this.readFailure === 0 || nextFraction(this.#options.random) >= this.readFailure)
-      return result;
+    if (this.readFailure === 0 || this.#options.rng.fraction() >= this.readFailure) return result;
     this.failedReadMs = this.#now();
     const syscall = path === undefined ? 'read' : 'scandir';
     throw Object.assign(new Error(`EIO: i/o error, ${syscall}`), {

@@ -1,5 +1,6 @@
 /** Executes the steps of a plan. */
 
+import { Rng } from '../../../src/lab/model/rng.ts';
 import { headerResponse } from '../../../src/store/api/kv.ts';
 import * as api from '../../../src/store/api/maintenance.ts';
 import { Client, isError, type RunContext } from './client.ts';
@@ -22,7 +23,6 @@ import {
 } from './other-calls.ts';
 import type { Step, StepKind } from './plan.ts';
 import { Requests } from './requests.ts';
-import { Rng } from './rng.ts';
 import { WatchStream } from './watch-stream.ts';
 import type { CoveragePoint } from './world.ts';
 

@@ -2,7 +2,6 @@
 
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
-import { nextInteger } from '../../../src/raft/index.ts';
 import { membersFile } from '../../../src/store/server/directory/files.ts';
 import { runClone } from './clones.ts';
 import { isDetectablyStale, type MemberCopy, takeCopy } from './copying.ts';
@@ -38,12 +37,13 @@ export async function bootstrapWithFault(
     };
     return await foreignCluster.crossConnect({ ...timing, pause });
   }
-  const name = context.pick(members.names);
+  const name = context.rng.pick(members.names);
   if (fault === 'wipe') return await wipeInitialMember(context, name);
   members.startAll();
   // Sometimes copy the data directory after bootstrap. With no writes yet, that clone is fully up to date, and the
   // cluster can reject it only because the real member is connected.
-  if (fault === 'clone' && context.pick([true, false])) await context.untilHealthy(members.names);
+  if (fault === 'clone' && context.rng.pick([true, false]))
+    await context.untilHealthy(members.names);
   else await untilBootstrapping(context, name);
   let copy: MemberCopy | null = null;
   while (copy === null && !context.isStopped()) {
@@ -74,7 +74,7 @@ async function useCopy(
 async function untilBootstrapping(context: FaultContext, name: string): Promise<void> {
   const file = join(context.members.dataDirOf(name), membersFile);
   await until(context.clock, () => existsSync(file), context.isStopped, pollIntervalMs);
-  await sleep(context.clock, 2 ** nextInteger(context.random, 0, maxDelayExponent + 1) - 1);
+  await sleep(context.clock, 2 ** context.rng.below(maxDelayExponent + 1) - 1);
 }
 
 /**
@@ -84,7 +84,7 @@ async function untilBootstrapping(context: FaultContext, name: string): Promise<
  */
 async function wipeInitialMember(context: FaultContext, name: string): Promise<void> {
   const { members, clock } = context;
-  const late = context.pick([[], [context.pick(context.othersThan(name))]]);
+  const late = context.rng.pick<string[]>([[], [context.rng.pick(context.othersThan(name))]]);
   for (const other of members.names) if (!late.includes(other)) members.restart(other);
   await untilBootstrapping(context, name);
   if (context.isStopped()) return;
@@ -98,7 +98,9 @@ async function wipeInitialMember(context: FaultContext, name: string): Promise<v
   await until(clock, isDecided, context.isStopped);
   if (members.wasRejected(name)) {
     // Rejoining works only if the other members have a quorum without this one.
-    const health = context.pick([true, false]) ? context.othersThan(name).map(isHealthy) : [false];
+    const health = context.rng.pick([true, false])
+      ? context.othersThan(name).map(isHealthy)
+      : [false];
     await ((await Promise.all(health)).every(Boolean) ? loss.rejoin() : loss.restoreOriginal());
   }
   await loss.end();

@@ -13,7 +13,7 @@ export async function clone(context: FaultContext, timing: FaultTiming): Promise
   const copy = await takeStaleCopy(context, 'clone', timing.isOver);
   const release = copy && (await context.staleCopyPermits.acquire(timing.isOver));
   if (!copy || !release) return;
-  const isWorstCase = context.pick([true, false]);
+  const isWorstCase = context.rng.pick([true, false]);
   const releaseMembers = await context.memberLocks.acquire(
     isWorstCase ? context.members.names : [],
     timing.isOver,

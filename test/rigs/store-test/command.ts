@@ -54,7 +54,7 @@ Results are written to store/store/<time>/.
                               corrupt, member, wipe, rollback and clone need at least 3 members.
                               With --bin, only kill, pause and member
       --nemesis-interval S    mean seconds between fault starts and stops; default 5
-      --seed N                seed for the workload and faults; default: random
+      --seed N                seed for the workload and faults; default: rng
       --store DIRECTORY       where results are written; default: store
 
 Exit status: 0 valid, 1 invalid, 254 invalid flags.

@@ -31,7 +31,7 @@ export async function takeCopy(
   const path = members.dataDirOf(`${name}-${purpose}`);
   const incarnation = members.incarnationOf(name);
   const origin = members.isRunning(name)
-    ? context.pick(['stopped', 'running'] as const)
+    ? context.rng.pick(['stopped', 'running'] as const)
     : 'stopped';
   await rm(path, { recursive: true, force: true });
   if (origin === 'stopped') await members.kill(name);
@@ -74,7 +74,7 @@ export async function takeStaleCopy(
   isOver: IsOver,
 ): Promise<MemberCopy | null> {
   while (!isOver()) {
-    const name = context.pick(context.intact);
+    const name = context.rng.pick(context.intact);
     const release = await context.memberLocks.acquire([name], isOver);
     if (release === null) break;
     const copy = context.membersWithoutData.has(name)

@@ -2,8 +2,9 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { corruptionKinds, kindOf } from '../file-corruption.ts';
+import { filesIn } from './corrupt-file.ts';
 import { corruptAndWait } from './corruption.ts';
-import { corruptionKinds, filesIn, kindOf } from './file-corruption.ts';
 import { putOnce } from './gateway.ts';
 import { reportsCorruption } from './member-logs.ts';
 import { until } from './sleep.ts';
@@ -46,7 +47,7 @@ for (const corruptionKind of corruptionKinds) {
         const { text, fromMs, toMs } = injected[at] ?? assert.fail(`${name} has no ${kind}`);
         const reports = members.logs.linesOf(name, logStart).filter(reportsCorruption);
         for (const report of reports)
-          assert.ok(report.includes(text.split(/,? /)[0] ?? ''), `${text}: ${report}`);
+          assert.ok(report.includes(text.split(' ')[0] ?? ''), `${text}: ${report}`);
         t.diagnostic(`${((toMs - fromMs) / 1000).toFixed(1)} s: ${text}`);
       }
     }));

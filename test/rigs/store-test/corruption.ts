@@ -3,14 +3,9 @@
 import { rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { CorruptFiles, corruptFolder } from '../../../src/cluster/startup/corrupt-files.ts';
+import { type CorruptionKind, corruptionKinds, pickFile } from '../file-corruption.ts';
+import { corruptFile, filesIn } from './corrupt-file.ts';
 import type { FaultContext, FaultTiming } from './fault-context.ts';
-import {
-  type CorruptionKind,
-  corruptFile,
-  corruptionKinds,
-  filesIn,
-  pickFile,
-} from './file-corruption.ts';
 import { scrubPassesOf } from './gateway.ts';
 import { reportsCorruption } from './member-logs.ts';
 import { until } from './sleep.ts';
@@ -40,17 +35,17 @@ export async function corrupt(
   if (releaseLoss === null) return;
   const preferred = await preferredMember();
   const possible = context.intact.filter((name) => !ambiguousMembers.has(name));
-  const name = possible.includes(preferred) ? preferred : context.pick(possible);
+  const name = possible.includes(preferred) ? preferred : context.rng.pick(possible);
   context.membersWithoutData.add(name);
   ambiguousMembers.add(name);
   const release = await context.memberLocks.acquire([name], isOver);
   if (release !== null) {
     const corruption = {
       name,
-      corruptionKind: context.pick(corruptionKinds),
+      corruptionKind: context.rng.pick(corruptionKinds),
       // Self-repair needs --rejoin. If the member is running without it, stop it, so that it restarts with the flag.
-      isStopped: !members.canSelfRepair(name) || context.pick([true, false, false]),
-      choose: (files: readonly string[]) => pickFile(files, context.random),
+      isStopped: !members.canSelfRepair(name) || context.rng.pick([true, false, false]),
+      choose: (files: readonly string[]) => pickFile(files, context.rng),
     };
     await corruptAndWait(context, corruption, release);
   }
@@ -81,7 +76,7 @@ export async function corruptAndWait(
   // A member that has just started may have no file yet.
   const file = choose(filesIn(directory)) ?? 'lock';
   const endCorruption = members.expectCorruption(name, file);
-  const corrupted = corruptFile(directory, file, corruptionKind, context.random);
+  const corrupted = corruptFile(directory, file, corruptionKind, context.rng);
   if (isStopped) members.restart(name);
   onCorrupted();
   if (corrupted === null) return endCorruption();

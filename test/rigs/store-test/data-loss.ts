@@ -21,7 +21,7 @@ const remedyTexts: { readonly [remedy in Remedy]: string } = {
 export async function wipe(context: FaultContext, timing: FaultTiming): Promise<void> {
   const release = await context.dataLossPermits.acquire(timing.isOver);
   if (release === null) return;
-  await loseData(context, context.pick(context.intact), null, timing);
+  await loseData(context, context.rng.pick(context.intact), null, timing);
   release();
 }
 
@@ -94,7 +94,7 @@ export async function loseData(
   timing: FaultTiming,
 ): Promise<void> {
   context.membersWithoutData.add(name);
-  const isWorstCase = context.pick([true, true, false]);
+  const isWorstCase = context.rng.pick([true, true, false]);
   const release = await context.memberLocks.acquire(
     isWorstCase ? context.members.names : [name],
     timing.isOver,
@@ -119,7 +119,7 @@ async function injectDataLoss(
 ): Promise<void> {
   const { members, expectedWrites } = context;
   const { name, copy, isWorstCase, release } = plan;
-  const remedy = context.ambiguousMembers.has(name) ? 'putBack' : context.pick(remedies);
+  const remedy = context.ambiguousMembers.has(name) ? 'putBack' : context.rng.pick(remedies);
   if (remedy !== 'putBack') context.ambiguousMembers.add(name);
   const restart = isWorstCase ? new WorstCaseRestart(context, name) : null;
   const what = copy ? `a copy of its data taken while it was ${copy.origin}` : 'an empty directory';

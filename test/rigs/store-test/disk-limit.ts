@@ -2,7 +2,7 @@
 
 import { statSync } from 'node:fs';
 import { join } from 'node:path';
-import { filesIn } from './file-corruption.ts';
+import { filesIn } from './corrupt-file.ts';
 
 export interface DiskLimit {
   readonly directory: string;

@@ -14,11 +14,11 @@ test('a member with a corrupted log repairs itself, and the fault log names the 
     await recover(start(context));
     const choose = (): string => '0000000001.wal';
     await recover(
-      corruptAndWait(context, { name: 'n2', corruptionKind: 'bit', isStopped: true, choose }),
+      corruptAndWait(context, { name: 'n2', corruptionKind: 'flip', isStopped: true, choose }),
     );
     assert.match(
       context.injected[0]?.text ?? '',
-      /^0+1\.wal has a flipped bit at byte \d+, while n2 is stopped; n2 has quarantined its files and rejoined$/,
+      /^0+1\.wal has a bit flipped in byte \d+ of \d+, while n2 is stopped; n2 has quarantined its files and rejoined$/,
     );
   }));
 
@@ -28,7 +28,7 @@ test('clients fill small disks until NOSPACE, and a deletion and a compaction fr
     const disks = new SmallDisks(context);
     await recover(start(context));
     const compactUpTo = (revision: number): Promise<boolean> =>
-      compact(context.pick(context.members.endpoints), revision).then(
+      compact(context.rng.pick(context.members.endpoints), revision).then(
         () => true,
         (error) => /compacted/.test(error),
       );

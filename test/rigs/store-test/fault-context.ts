@@ -1,6 +1,6 @@
 /** The state shared by all faults of a store test: the members, their locks, and the fault log for the report. */
 
-import { createRandom, nextInteger, type Random } from '../../../src/raft/index.ts';
+import { Rng } from '../../../src/lab/model/rng.ts';
 import type { Clock } from '../../../src/replica/index.ts';
 import type { ExpectedWrites } from './expected-writes.ts';
 import type { StoreFault } from './fault-kinds.ts';
@@ -38,7 +38,7 @@ export class FaultContext {
   readonly members: StoreMembers;
   readonly expectedWrites: ExpectedWrites;
   readonly clock: Clock;
-  readonly random: Random;
+  readonly rng: Rng;
   readonly memberLocks: MemberLocks;
   /** The maximum number of members that may lose their data at once, so that a majority keeps it. */
   readonly minority: number;
@@ -78,7 +78,7 @@ export class FaultContext {
     this.expectedWrites = expectedWrites;
     this.clock = clock;
     this.#print = print;
-    this.random = createRandom(seed + 1);
+    this.rng = new Rng(seed + 1);
     this.memberLocks = new MemberLocks(members.names, clock);
     this.minority = Math.floor((members.names.length - 1) / 2);
     this.dataLossPermits = new Permits(this.minority, clock);
@@ -100,10 +100,6 @@ export class FaultContext {
   /** Whether `kind` is the only fault type enabled in this test. */
   isOnly(kind: StoreFault): boolean {
     return this.#kinds.every((other) => other === kind);
-  }
-
-  pick<Choice>(choices: readonly Choice[]): Choice {
-    return choices[nextInteger(this.random, 0, choices.length)] as Choice;
   }
 
   /** The members whose data is not currently wiped, rolled back or corrupted. */

@@ -33,7 +33,7 @@ export class ForeignCluster {
     await context.untilHealthy(members.names, members);
     await until(
       context.clock,
-      () => expectedWrites.write(context.pick(members.names)),
+      () => expectedWrites.write(context.rng.pick(members.names)),
       context.isStopped,
     );
     return this.#cluster;
@@ -46,7 +46,7 @@ export class ForeignCluster {
     const { members, expectedWrites } = await this.bootstrap();
     const dialable = ownMembers.names.filter((name) => !context.ambiguousMembers.has(name));
     if (isOver() || dialable.length === 0) return;
-    const [hidden, dialed] = [context.pick(ownMembers.names), context.pick(dialable)];
+    const [hidden, dialed] = [context.rng.pick(ownMembers.names), context.rng.pick(dialable)];
     const text = `the foreign ${hidden} takes the address of our ${hidden}, and foreign members dial our ${dialed}`;
     const recordEnd = context.recordFault('stranger', text, []);
     context.ambiguousMembers.add(dialed);

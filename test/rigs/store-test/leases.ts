@@ -3,7 +3,7 @@
  * must be deleted atomically.
  */
 
-import { createRandom, nextInteger, type Random } from '../../../src/raft/index.ts';
+import { Rng } from '../../../src/lab/model/rng.ts';
 import type { Clock } from '../../../src/replica/index.ts';
 import { connect, type Lease, type StoreClient } from '../../../src/store/client/index.ts';
 import type { StoreEvent } from './checker/timeline.ts';
@@ -28,7 +28,7 @@ const pollIntervalMs = 500;
 export class LeaseTest {
   readonly #endpoints: readonly string[];
   readonly #clock: Clock;
-  readonly #random: Random;
+  readonly #rng: Rng;
   readonly #client: StoreClient<string>;
   readonly #watcher: Watcher;
   readonly times: LeaseTimes = new LeaseTimes();
@@ -45,7 +45,7 @@ export class LeaseTest {
     compactRevision: () => number,
   ) {
     this.#endpoints = endpoints;
-    this.#random = createRandom(seed + 3);
+    this.#rng = new Rng(seed + 3);
     this.#clock = clock;
     this.#client = connect({ endpoints });
     const onEvent = (event: StoreEvent): void => this.times.recordEvent(event, clock.now());
@@ -119,7 +119,7 @@ export class LeaseTest {
     for (let at = 0; await this.#renew(endpointAt(at), key, lease); at++) {
       if (limit.leftMs === 0) return;
       const { before, after } = deadlineWindowMs;
-      const lateMs = nextInteger(this.#random, -before, after);
+      const lateMs = this.#rng.integer(-before, after);
       await limit.sleep(1000 * ttlSeconds + lateMs);
     }
   }

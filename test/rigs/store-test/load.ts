@@ -1,6 +1,6 @@
 /** Clients that send random transactions to a store. */
 
-import { createRandom, nextInteger, type Random } from '../../../src/raft/index.ts';
+import { Rng } from '../../../src/lab/model/rng.ts';
 import type { Clock } from '../../../src/replica/index.ts';
 import { afterPrefix } from '../../../src/store/api/prefix.ts';
 import {
@@ -59,7 +59,7 @@ export const rotated = (endpoints: readonly string[], by: number): readonly stri
 
 export class Load {
   readonly #options: LoadOptions;
-  readonly #random: Random;
+  readonly #rng: Rng;
   readonly #channels: readonly Channel[];
   readonly calls: Call[] = [];
   readonly ranges: RangeRead[] = [];
@@ -73,7 +73,7 @@ export class Load {
 
   constructor(options: LoadOptions) {
     this.#options = options;
-    this.#random = createRandom(options.seed);
+    this.#rng = new Rng(options.seed);
     this.#channels = Array.from(
       { length: options.clients },
       (_, at) => new Channel(parseEndpoints(rotated(options.endpoints, at), undefined)),
@@ -93,11 +93,11 @@ export class Load {
     const { clock, rate, clients } = this.#options;
     const everyMs = (1000 * clients) / rate;
     while (!this.#isOver) {
-      const waitMs = (everyMs * this.#randomBelow(2000)) / 1000;
+      const waitMs = (everyMs * this.#rng.below(2000)) / 1000;
       await new Promise<void>((resolve) => void clock.after(waitMs, resolve));
-      const kind = this.#randomBelow(100);
+      const kind = this.#rng.below(100);
       if (kind < 4)
-        await this.#watch(channel, maxWatchMs, () => sleep(clock, this.#randomBelow(maxWatchMs)));
+        await this.#watch(channel, maxWatchMs, () => sleep(clock, this.#rng.below(maxWatchMs)));
       else if (kind < 30) await this.#readRange(channel);
       else if (kind < 45) await this.#sendRandomTransaction(channel);
       else await this.#transact(channel);
@@ -106,17 +106,13 @@ export class Load {
   }
 
   /** Returns a random integer in [0, count). */
-  #randomBelow(count: number): number {
-    return nextInteger(this.#random, 0, count);
-  }
-
   #key(): string {
-    return keyAt(this.#randomBelow(keyCount));
+    return keyAt(this.#rng.below(keyCount));
   }
 
   /** Picks a hot key, or occasionally one of the keys that only `randomTransaction` writes. */
   #anyKey(): string {
-    return this.#randomBelow(8) > 0 ? this.#key() : randomReservedKey(this.#random, prefix);
+    return this.#rng.below(8) > 0 ? this.#key() : randomReservedKey(this.#rng, prefix);
   }
 
   get #revisionBounds(): RevisionBounds {
@@ -125,15 +121,15 @@ export class Load {
 
   /** Picks one to three distinct random keys. */
   #keys(): string[] {
-    return [...new Set(Array.from({ length: 1 + this.#randomBelow(3) }, () => this.#key()))];
+    return [...new Set(Array.from({ length: 1 + this.#rng.below(3) }, () => this.#key()))];
   }
 
   /** Generates puts, whose values identify the request, and sometimes a range deletion of other keys. */
   #writes(id: number): readonly Write[] {
     const puts = this.#keys();
     const writes: Write[] = puts.map((key, at) => ({ key, value: `${id}.${at}` }));
-    const first = this.#randomBelow(2 * keyCount);
-    const end = Math.min(keyCount, first + 1 + this.#randomBelow(3));
+    const first = this.#rng.below(2 * keyCount);
+    const end = Math.min(keyCount, first + 1 + this.#rng.below(3));
     for (let at = first; at < end && !puts.includes(keyAt(at)); at++) {
       writes.push({ key: keyAt(at), value: null });
     }
@@ -145,15 +141,15 @@ export class Load {
    */
   #condition(): Condition {
     const recent = this.calls.slice(-5).flatMap(({ writes, answer }): readonly Condition[] => {
-      const isByRevision = answer.kind === 'ok' && answer.succeeded && this.#randomBelow(2) === 0;
+      const isByRevision = answer.kind === 'ok' && answer.succeeded && this.#rng.below(2) === 0;
       return isByRevision ? writes.map((it) => ({ ...it, revision: answer.revision })) : writes;
     });
-    return recent[this.#randomBelow(recent.length + 1)] ?? { key: this.#key(), value: null };
+    return recent[this.#rng.below(recent.length + 1)] ?? { key: this.#key(), value: null };
   }
 
   async #transact(channel: Channel): Promise<void> {
     const id = this.#nextId++;
-    const kind = this.#randomBelow(10);
+    const kind = this.#rng.below(10);
     const drawn = {
       condition: kind < 7 ? null : this.#condition(),
       reads: kind < 4 || kind % 2 === 0 ? this.#keys() : [],
@@ -166,7 +162,7 @@ export class Load {
   /** Sends a random transaction that may use any feature of the API. */
   async #sendRandomTransaction(channel: Channel): Promise<void> {
     const id = this.#nextId++;
-    const drawn = randomTransaction(this.#random, id, prefix, this.#revisionBounds);
+    const drawn = randomTransaction(this.#rng, id, prefix, this.#revisionBounds);
     const startMs = this.#options.clock.now();
     const answer = await sendTxn(channel, drawn);
     this.#record({ id, condition: null, reads: [], writes: [], startMs, answer, drawn });
@@ -182,7 +178,7 @@ export class Load {
     const { clock, compactRevision } = this.#options;
     const ends = [this.#anyKey(), this.#anyKey()] as const;
     const isLong = ends.some((key) => !hotKeys.includes(key));
-    const request = randomRangeRequest(this.#random, ends, this.#revisionBounds, isLong);
+    const request = randomRangeRequest(this.#rng, ends, this.#revisionBounds, isLong);
     const startMs = clock.now();
     const response = await readRange(channel, request);
     if (typeof response === 'string') {
@@ -204,7 +200,7 @@ export class Load {
   async watchMember(endpoint: string, limit: TimeLimit): Promise<void> {
     const channel = new Channel(parseEndpoints([endpoint], undefined));
     while (limit.leftMs > 0) {
-      const wait = (): Promise<void> => limit.sleep(this.#randomBelow(maxLongWatchMs));
+      const wait = (): Promise<void> => limit.sleep(this.#rng.below(maxLongWatchMs));
       if (!(await this.#watch(channel, maxLongWatchMs, wait))) await limit.sleep(maxWatchMs);
     }
     channel.close();
@@ -219,18 +215,18 @@ export class Load {
     const { clock, compactRevision } = this.#options;
     const compacted = Math.max(1, compactRevision());
     const startRevision =
-      this.#randomBelow(4) === 0
+      this.#rng.below(4) === 0
         ? compacted
-        : Math.max(compacted, this.#newest - this.#randomBelow(watchedRevisions));
-    const requests = Array.from({ length: 1 + this.#randomBelow(4) }, (_, at) =>
+        : Math.max(compacted, this.#newest - this.#rng.below(watchedRevisions));
+    const requests = Array.from({ length: 1 + this.#rng.below(4) }, (_, at) =>
       watchCreateRequest.create({
         ...this.#watchedKeys(),
         // The first two watches have explicit IDs. The others send ID 0, which asks the store to assign an ID that is
         // not yet in use.
         watchId: at < 2 ? at + 1 : 0,
         startRevision,
-        prevKv: this.#randomBelow(2) === 0,
-        filters: [[filterTypes.noPut], [filterTypes.noDelete]][this.#randomBelow(8)] ?? [],
+        prevKv: this.#rng.below(2) === 0,
+        filters: [[filterTypes.noPut], [filterTypes.noDelete]][this.#rng.below(8)] ?? [],
       }),
     );
     const options = { requests, wait, timeoutMs: maxDurationMs + timeoutMs, compactRevision };
@@ -248,6 +244,6 @@ export class Load {
       { key, rangeEnd: afterPrefix(key) ?? '' },
       { key, rangeEnd: `${last}\0` },
     ];
-    return some[this.#randomBelow(6)] ?? all;
+    return some[this.#rng.below(6)] ?? all;
   }
 }

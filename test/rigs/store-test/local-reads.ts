@@ -3,7 +3,7 @@
  * local reads must include the writes that it has acknowledged.
  */
 
-import { createRandom, nextInteger, type Random } from '../../../src/raft/index.ts';
+import { Rng } from '../../../src/lab/model/rng.ts';
 import { rangeRequest } from '../../../src/store/api/kv.ts';
 import { Channel } from '../../../src/store/client/channel.ts';
 import { parseEndpoints } from '../../../src/store/client/endpoints.ts';
@@ -17,19 +17,19 @@ const maxPauseMs = 1000;
 
 export class LocalReadTest {
   readonly #endpoints: readonly string[];
-  readonly #random: Random;
+  readonly #rng: Rng;
   readonly violations: string[] = [];
 
   constructor(endpoints: readonly string[], seed: number) {
     this.#endpoints = endpoints;
-    this.#random = createRandom(seed + 6);
+    this.#rng = new Rng(seed + 6);
   }
 
   async run(limit: TimeLimit): Promise<void> {
     const runClient = async (endpoint: string): Promise<void> => {
       const channel = new Channel(parseEndpoints([endpoint], undefined));
       while (limit.leftMs > 0) {
-        await limit.sleep(nextInteger(this.#random, 0, maxPauseMs));
+        await limit.sleep(this.#rng.below(maxPauseMs));
         await this.#writeAndRead(channel, endpoint);
       }
       channel.close();

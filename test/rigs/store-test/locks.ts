@@ -2,7 +2,7 @@
  * Tests clients that contend for one lock. Some clients never unlock, and the leases of others expire while they wait.
  */
 
-import { createRandom, nextInteger, type Random } from '../../../src/raft/index.ts';
+import { Rng } from '../../../src/lab/model/rng.ts';
 import type { Clock } from '../../../src/replica/index.ts';
 import type { StoreEvent } from './checker/timeline.ts';
 import { grant, lock, unlock } from './gateway.ts';
@@ -33,13 +33,13 @@ const maxPauseMs = 500;
 export class LockTest {
   readonly #endpoints: readonly string[];
   readonly #clock: Clock;
-  readonly #random: Random;
+  readonly #rng: Rng;
   readonly holds: LockInterval[] = [];
 
   constructor(endpoints: readonly string[], clock: Clock, seed: number) {
     this.#endpoints = endpoints;
     this.#clock = clock;
-    this.#random = createRandom(seed + 4);
+    this.#rng = new Rng(seed + 4);
   }
 
   /** Resolves when the time limit has passed and no client is still waiting. */
@@ -47,7 +47,7 @@ export class LockTest {
     const contend = async (client: number): Promise<void> => {
       for (let at = client; limit.leftMs > 0; at++) {
         await this.#contend(rotated(this.#endpoints, at)[0] as string).catch(() => {});
-        await limit.sleep(nextInteger(this.#random, 0, maxPauseMs));
+        await limit.sleep(this.#rng.below(maxPauseMs));
       }
     };
     await Promise.all(Array.from({ length: clients }, (_, client) => contend(client)));
@@ -61,14 +61,14 @@ export class LockTest {
   async #contend(endpoint: string): Promise<void> {
     const sentMs = this.#clock.now();
     const { min, max } = leaseTtlSeconds;
-    const ttlSeconds = nextInteger(this.#random, min, max + 1);
+    const ttlSeconds = this.#rng.integer(min, max + 1);
     const lease = await grant(endpoint, ttlSeconds);
     const { key, revision } = await lock(endpoint, name, lease);
     const fromMs = this.#clock.now();
-    await sleep(this.#clock, nextInteger(this.#random, 0, maxPauseMs));
+    await sleep(this.#clock, this.#rng.below(maxPauseMs));
     const untilMs = Math.min(this.#clock.now(), sentMs + 1000 * ttlSeconds);
     this.holds.push({ key, revision, fromMs, untilMs });
-    if (nextInteger(this.#random, 0, 4) > 0) await unlock(endpoint, key);
+    if (this.#rng.below(4) > 0) await unlock(endpoint, key);
   }
 }
 

@@ -1,7 +1,7 @@
 /** Runs maintenance operations, compactions and backups, while clients use the store. */
 
 import { rmSync, writeFileSync } from 'node:fs';
-import { createRandom, nextInteger } from '../../../src/raft/index.ts';
+import { Rng } from '../../../src/lab/model/rng.ts';
 import type { KeyValue } from '../../../src/store/mvcc/requests.ts';
 import {
   type Backup as BackupFile,
@@ -42,18 +42,18 @@ export class MaintenanceTest {
 
   async run(limit: TimeLimit): Promise<void> {
     const { endpoints, seed } = this.#options;
-    const random = createRandom(seed + 2);
+    const rng = new Rng(seed + 2);
     const repeat = async (work: (members: readonly string[]) => Promise<void>): Promise<void> => {
       for (;;) {
-        const pauseMs = nextInteger(random, 0, maxPauseMs);
+        const pauseMs = rng.below(maxPauseMs);
         if (pauseMs >= limit.leftMs) return;
         await limit.sleep(pauseMs);
-        await work(rotated(endpoints, nextInteger(random, 0, endpoints.length)));
+        await work(rotated(endpoints, rng.below(endpoints.length)));
       }
     };
     await Promise.all([
       repeat(([member = '']) => this.#backUp(member)),
-      repeat((members) => this.#compact(members, nextInteger(random, 0, 100) / 100)),
+      repeat((members) => this.#compact(members, rng.below(100) / 100)),
     ]);
   }
 

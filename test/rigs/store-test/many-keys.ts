@@ -3,7 +3,7 @@
  * Its reads are checked like all other ranges.
  */
 
-import { createRandom, nextInteger, type Random } from '../../../src/raft/index.ts';
+import { Rng } from '../../../src/lab/model/rng.ts';
 import {
   deleteRangeRequest,
   putRequest,
@@ -31,12 +31,12 @@ const noEnd = '\0';
 export class ManyKeys {
   /** One channel per member. */
   readonly #channels: readonly Channel[];
-  readonly #random: Random;
+  readonly #rng: Rng;
   readonly ranges: RangeRead[] = [];
 
   constructor(endpoints: readonly string[], seed: number) {
     this.#channels = endpoints.map((one) => new Channel(parseEndpoints([one], undefined)));
-    this.#random = createRandom(seed + 7);
+    this.#rng = new Rng(seed + 7);
   }
 
   /**
@@ -49,21 +49,17 @@ export class ManyKeys {
 
   async run(limit: TimeLimit): Promise<void> {
     while (limit.leftMs > 0) {
-      await limit.sleep(this.#randomBelow(maxPauseMs));
-      const kind = this.#randomBelow(10);
-      if (kind === 0) await this.#put(this.#randomBelow(keyCount - putCount));
-      else if (kind === 1) await this.#delete(this.#randomBelow(keyCount));
+      await limit.sleep(this.#rng.below(maxPauseMs));
+      const kind = this.#rng.below(10);
+      if (kind === 0) await this.#put(this.#rng.below(keyCount - putCount));
+      else if (kind === 1) await this.#delete(this.#rng.below(keyCount));
       else await this.#read();
     }
     for (const channel of this.#channels) channel.close();
   }
 
   get #channel(): Channel {
-    return this.#channels[this.#randomBelow(this.#channels.length)] as Channel;
-  }
-
-  #randomBelow(count: number): number {
-    return nextInteger(this.#random, 0, count);
+    return this.#channels[this.#rng.below(this.#channels.length)] as Channel;
   }
 
   #put(from: number): Promise<unknown> {
@@ -71,7 +67,7 @@ export class ManyKeys {
       requestOp.create({
         requestPut: putRequest.create({
           key: keyAt(from + at),
-          value: `${this.#randomBelow(1e9)}`,
+          value: `${this.#rng.below(1e9)}`,
         }),
       }),
     );
@@ -79,7 +75,7 @@ export class ManyKeys {
   }
 
   #delete(from: number): Promise<unknown> {
-    const range = { key: keyAt(from), rangeEnd: keyAt(from + this.#randomBelow(putCount) + 1) };
+    const range = { key: keyAt(from), rangeEnd: keyAt(from + this.#rng.below(putCount) + 1) };
     const request = deleteRangeRequest.create(range);
     return this.#change([requestOp.create({ requestDeleteRange: request })]);
   }
@@ -89,13 +85,13 @@ export class ManyKeys {
   }
 
   async #read(): Promise<void> {
-    const from = this.#randomBelow(keyCount);
+    const from = this.#rng.below(keyCount);
     const request = rangeRequest.create({
       key: keyAt(from),
       rangeEnd:
-        this.#randomBelow(2) === 0 ? noEnd : keyAt(from + 1 + this.#randomBelow(keyCount - from)),
-      limit: 1 + this.#randomBelow(5),
-      serializable: this.#randomBelow(2) === 0,
+        this.#rng.below(2) === 0 ? noEnd : keyAt(from + 1 + this.#rng.below(keyCount - from)),
+      limit: 1 + this.#rng.below(5),
+      serializable: this.#rng.below(2) === 0,
     });
     const response = await readRange(this.#channel, request);
     if (response !== null && typeof response !== 'string') this.ranges.push({ request, response });

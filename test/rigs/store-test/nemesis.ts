@@ -2,7 +2,6 @@
 
 import { allPartitionShapes, randomPartition } from '../../../src/lab/model/faults/partitions.ts';
 import { randomTarget } from '../../../src/lab/model/faults/targets.ts';
-import { nextInteger } from '../../../src/raft/index.ts';
 import { bootstrapWithFault } from './bootstrap-faults.ts';
 import { clone } from './clones.ts';
 import { corrupt } from './corruption.ts';
@@ -78,7 +77,7 @@ export class Nemesis {
   async bootstrap(): Promise<void> {
     const possible = identityFaults.filter((fault) => this.#faults.includes(fault));
     if (possible.length === 0) return this.#members.startAll();
-    await bootstrapWithFault(this.#context.pick(possible), this.#context, this.#foreignCluster);
+    await bootstrapWithFault(this.#context.rng.pick(possible), this.#context, this.#foreignCluster);
     // Wait for all members before injecting more faults. A member that has never contacted its peers cannot detect
     // their data loss.
     await this.#context.untilHealthy(this.#members.names);
@@ -108,7 +107,7 @@ export class Nemesis {
   async #repeat(fault: StoreFault, limit: TimeLimit, compact: Compact): Promise<void> {
     const { nemesisIntervalSeconds } = this.#options;
     const pause = (): Promise<void> =>
-      limit.sleep(nemesisIntervalSeconds * nextInteger(this.#context.random, 500, 1500));
+      limit.sleep(nemesisIntervalSeconds * this.#context.rng.integer(500, 1500));
     const timing = { pause, isOver: () => limit.leftMs === 0 };
     // The `rollback` fault skips the initial delay, because its copy of a data directory needs time to become stale.
     if (fault !== 'rollback') await pause();
@@ -130,7 +129,7 @@ export class Nemesis {
         // time to rejoin.
         return timing.pause();
       case 'thin': {
-        const member = (await this.#maybeLeader()) || this.#context.pick(this.#options.names);
+        const member = (await this.#maybeLeader()) || this.#context.rng.pick(this.#options.names);
         return throttleLinks(this.#context, member, timing);
       }
       case 'corrupt':
@@ -168,12 +167,12 @@ export class Nemesis {
     if (fault === 'partition') return this.#partition();
     const context = this.#context;
     const { names } = this.#options;
-    if (fault === 'slow') return this.#slow(context.pick(names));
+    if (fault === 'slow') return this.#slow(context.rng.pick(names));
     const leader = await this.#maybeLeader();
-    if (fault === 'clock') return this.#setClock(leader || context.pick(names));
+    if (fault === 'clock') return this.#setClock(leader || context.rng.pick(names));
     const { free } = context.memberLocks;
     if (free.length === 0) return async () => {};
-    const nodes = free.includes(leader) ? [leader] : randomTarget(free, context.random).nodes;
+    const nodes = free.includes(leader) ? [leader] : randomTarget(free, context.rng).nodes;
     const release = context.memberLocks.acquireFree(nodes);
     const end = await this.#injectProcessFault(fault, nodes);
     return async () => {
@@ -187,7 +186,7 @@ export class Nemesis {
    * clients and in-flight commands.
    */
   async #maybeLeader(): Promise<string> {
-    return this.#context.pick([true, false]) ? await this.#findLeader() : '';
+    return this.#context.rng.pick([true, false]) ? await this.#findLeader() : '';
   }
 
   /** The leader's name, or '' if no member reports itself as the leader. */
@@ -203,15 +202,14 @@ export class Nemesis {
 
   #partition(): EndFault {
     const { links } = this.#members;
-    const shape =
-      allPartitionShapes[nextInteger(this.#context.random, 0, allPartitionShapes.length)];
-    links.cut(randomPartition(shape ?? 'one', this.#options.names, this.#context.random));
+    const shape = this.#context.rng.pick(allPartitionShapes);
+    links.cut(randomPartition(shape ?? 'one', this.#options.names, this.#context.rng));
     return this.#recordFault('partition', `${shape}`, [], async () => links.cut(new Map()));
   }
 
   #slow(member: string): EndFault {
     const { links } = this.#members;
-    const ms = nextInteger(this.#context.random, 10, maxDelayMs);
+    const ms = this.#context.rng.integer(10, maxDelayMs);
     links.slow({ member, ms });
     return this.#recordFault('slow', `${ms} ms delay to and from ${member}`, [], async () =>
       links.slow(null),
@@ -220,8 +218,8 @@ export class Nemesis {
 
   /** Shifts a member's clock by between one second and twelve days, until the fault ends. */
   #setClock(member: string): EndFault {
-    const seconds = 2 ** nextInteger(this.#context.random, 0, 21);
-    const isAhead = nextInteger(this.#context.random, 0, 2) === 0;
+    const seconds = 2 ** this.#context.rng.below(21);
+    const isAhead = this.#context.rng.below(2) === 0;
     this.#members.setClock(member, (isAhead ? 1000 : -1000) * seconds);
     const text = `${member} is ${seconds} s ${isAhead ? 'ahead' : 'behind'}`;
     return this.#recordFault('clock', text, [], async () => this.#members.setClock(member, 0));
@@ -244,7 +242,7 @@ export class Nemesis {
 
   #breakDisks(nodes: readonly string[]): EndFault {
     const members = this.#members;
-    const state = diskStates[nextInteger(this.#context.random, 0, diskStates.length)] ?? 'full';
+    const state = this.#context.rng.pick(diskStates);
     for (const name of nodes) members.breakDisk(name, state);
     const repair = async (name: string): Promise<void> => {
       if (state !== 'lost') return members.repairDisk(name);
@@ -262,7 +260,7 @@ export class Nemesis {
     const releaseLoss = await context.dataLossPermits.acquire(isOver);
     if (releaseLoss === null) return;
     const leader = await this.#maybeLeader();
-    const name = context.intact.includes(leader) ? leader : context.pick(context.intact);
+    const name = context.intact.includes(leader) ? leader : context.rng.pick(context.intact);
     context.membersWithoutData.add(name);
     const release = await context.memberLocks.acquire([name], isOver);
     if (release !== null) {

@@ -4,9 +4,9 @@
  */
 
 import { mkdirSync } from 'node:fs';
+import { Rng } from '../../../src/lab/model/rng.ts';
 import { RunDirectory } from '../../../src/lab/run/harness/run-directory.ts';
 import { storeCallsName } from '../../../src/lab/run/recorded/files.ts';
-import { createRandom, nextInteger } from '../../../src/raft/index.ts';
 import type { Clock } from '../../../src/replica/index.ts';
 import { connect, type StoreClient } from '../../../src/store/client/index.ts';
 import {
@@ -285,7 +285,7 @@ class StoreTest {
     const { clock, timeLimitSeconds, seed } = this.#options;
     const over = this.#stopSignal;
     const limit = new TimeLimit(clock, timeLimitSeconds, over);
-    const random = createRandom(seed + 3);
+    const rng = new Rng(seed + 3);
     const running = load.run();
     const faultFreeSeconds = Math.min(maxFaultFreeSeconds, timeLimitSeconds / 3);
     const faultLimit = new TimeLimit(clock, timeLimitSeconds - faultFreeSeconds, over);
@@ -303,15 +303,14 @@ class StoreTest {
       this.#nemesis.run(faultLimit, (revision) => this.#maintenance.compactUpTo(revision)),
     );
     while (limit.leftMs > 0) {
-      const renewedMs = 1000 * nextInteger(random, 0, maxRenewedSeconds + 1);
+      const renewedMs = 1000 * rng.below(maxRenewedSeconds + 1);
       const { min, max } = leaseTtlSeconds;
       // Limit the TTL, so that no lease outlasts the test by much.
       const leftSeconds = Math.floor(limit.leftMs / 1000 + timeLimitSeconds / 8);
-      const maxTtlSeconds =
-        nextInteger(random, 0, 2) === 0 ? min : Math.min(max, min + leftSeconds);
-      const ttlSeconds = nextInteger(random, min, maxTtlSeconds + 1);
+      const maxTtlSeconds = rng.below(2) === 0 ? min : Math.min(max, min + leftSeconds);
+      const ttlSeconds = rng.integer(min, maxTtlSeconds + 1);
       others.push(leases.abandon(limit, ttlSeconds, renewedMs));
-      await limit.sleep(nextInteger(random, 0, maxBetweenLeasesMs));
+      await limit.sleep(rng.below(maxBetweenLeasesMs));
     }
     await this.#awaitRecovery(Promise.all(others), 'a member does not recover');
     if (this.#violations.length > 0 || this.#violationSignal.aborted) this.#nemesis.stop();

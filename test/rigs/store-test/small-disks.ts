@@ -6,7 +6,6 @@
 
 import { randomBytes } from 'node:crypto';
 import { randomTarget } from '../../../src/lab/model/faults/targets.ts';
-import { nextInteger } from '../../../src/raft/index.ts';
 import { ballastPrefix } from './ballast.ts';
 import { usedBytes } from './disk-limit.ts';
 import type { FaultContext, FaultTiming } from './fault-context.ts';
@@ -34,17 +33,17 @@ export class SmallDisks {
 
   /** Gives a random subset of the members a small disk. Must be called before the members start. */
   constructor(context: FaultContext) {
-    const { members, random } = context;
+    const { members, rng } = context;
     this.#context = context;
-    this.#names = randomTarget(members.names, random).nodes;
-    this.#sizeBytes = mebibyte * nextInteger(random, sizeMebibytes.min, sizeMebibytes.max + 1);
+    this.#names = randomTarget(members.names, rng).nodes;
+    this.#sizeBytes = mebibyte * rng.integer(sizeMebibytes.min, sizeMebibytes.max + 1);
     this.#limit(false);
   }
 
   /** Fills the small disks, and frees space again. Resolves when their members accept writes. */
   async fill(compact: Compact, { pause, isOver }: FaultTiming): Promise<void> {
     const context = this.#context;
-    const isTaken = context.pick([true, false]);
+    const isTaken = context.rng.pick([true, false]);
     const disks = `the ${this.#sizeBytes / mebibyte} MiB disks of ${this.#names.join(', ')}`;
     const other = isTaken ? ', and another program uses the remaining space' : '';
     const recordEnd = context.recordFault('space', `clients fill ${disks}${other}`, []);
@@ -69,7 +68,7 @@ export class SmallDisks {
     this.#limit(false);
     await freeing;
     // The cluster must accept writes again before any disk is enlarged.
-    const anyAcceptsWrites = () => context.acceptsWrites(context.pick(context.members.names));
+    const anyAcceptsWrites = () => context.acceptsWrites(context.rng.pick(context.members.names));
     await until(context.clock, anyAcceptsWrites, context.isStopped);
     let enlarged = '';
     for (const name of this.#names) {
@@ -120,7 +119,7 @@ export class SmallDisks {
       const key = `${ballastPrefix}${this.#keyCount++}`;
       // Random bytes cannot be compressed.
       const value = randomBytes((valueBytes * 3) / 4).toString('base64');
-      const error = await putLarge(context.pick(context.members.endpoints), key, value).catch(
+      const error = await putLarge(context.rng.pick(context.members.endpoints), key, value).catch(
         String,
       );
       if (isNoSpace(error)) isRefused = true;
@@ -137,7 +136,7 @@ export class SmallDisks {
     const context = this.#context;
     let revision: number | null = null;
     const attempt = async (): Promise<boolean> => {
-      const endpoint = context.pick(context.members.endpoints);
+      const endpoint = context.rng.pick(context.members.endpoints);
       revision ??= await deletePrefix(endpoint, ballastPrefix).catch(async (error) => {
         // An earlier deletion that timed out may have used up the remaining space. Compact, as the error message
         // advises, and retry.

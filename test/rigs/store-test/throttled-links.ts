@@ -1,6 +1,5 @@
 /** The `thin` fault: limits the bandwidth of one member's peer links, while a client writes at roughly that rate. */
 
-import { nextInteger } from '../../../src/raft/index.ts';
 import { putRequest, type RequestOp, requestOp, txnRequest } from '../../../src/store/api/kv.ts';
 import { Channel } from '../../../src/store/client/channel.ts';
 import { parseEndpoints } from '../../../src/store/client/endpoints.ts';
@@ -33,19 +32,19 @@ export async function throttleLinks(
   timing: FaultTiming,
 ): Promise<void> {
   const { links, endpoints } = context.members;
-  const rate = context.pick(megabits);
+  const rate = context.rng.pick(megabits);
   const bytesPerSecond = rate * 125_000;
   const recordEnd = context.recordFault('thin', `${rate} Mbit/s to and from ${member}`, []);
   const channels = endpoints.map((one) => new Channel(parseEndpoints([one], undefined)));
-  const load = context.pick(loads) * bytesPerSecond;
+  const load = context.rng.pick(loads) * bytesPerSecond;
   let isOver = false;
   const end = timing.pause().then(() => {
     isOver = true;
   });
   links.throttle({ member, bytesPerSecond });
   while (!isOver) {
-    const bytes = nextInteger(context.random, 1, Math.min(maxBytes, 2 * load));
-    void writeLarge(context, context.pick(channels), bytes);
+    const bytes = context.rng.integer(1, Math.min(maxBytes, 2 * load));
+    void writeLarge(context, context.rng.pick(channels), bytes);
     await Promise.race([end, sleep(context.clock, (1000 * bytes) / load)]);
   }
   links.throttle(null);
@@ -54,8 +53,8 @@ export async function throttleLinks(
 }
 
 /** Sends a transaction of about `bytes` bytes. Its `failure` branch never runs, and only pads the Raft log entry. */
-function writeLarge({ random }: FaultContext, channel: Channel, bytes: number): Promise<unknown> {
-  const key = `large/${nextInteger(random, 0, keyCount)}`;
+function writeLarge({ rng }: FaultContext, channel: Channel, bytes: number): Promise<unknown> {
+  const key = `large/${rng.below(keyCount)}`;
   const put = (share: number): RequestOp[] => {
     const value = Buffer.alloc(Math.ceil(share * bytes), `${bytes} `).toString();
     return [requestOp.create({ requestPut: putRequest.create({ key, value }) })];

@@ -1,6 +1,6 @@
 /** Adds and deletes users, and checks that each member has the expected users at the end. */
 
-import { createRandom, nextInteger, type Random } from '../../../src/raft/index.ts';
+import { Rng } from '../../../src/lab/model/rng.ts';
 import { changeUser } from './gateway.ts';
 import type { TimeLimit } from './time-limit.ts';
 
@@ -9,22 +9,22 @@ const maxPauseMs = 2000;
 
 export class UserTest {
   readonly #endpoints: readonly string[];
-  readonly #random: Random;
+  readonly #rng: Rng;
   /** Whether each user must exist. Omits users whose last change had an unknown outcome. */
   readonly #users = new Map<string, boolean>();
 
   constructor(endpoints: readonly string[], seed: number) {
     this.#endpoints = endpoints;
-    this.#random = createRandom(seed + 5);
+    this.#rng = new Rng(seed + 5);
   }
 
   async run(limit: TimeLimit): Promise<void> {
     for (let at = 0; limit.leftMs > 0; at++) {
       const endpoint = this.#endpoints[at % this.#endpoints.length] as string;
       const known = [...this.#users].filter(([, exists]) => exists).map(([name]) => name);
-      const old = known[nextInteger(this.#random, 0, 3 * known.length + 1)];
+      const old = known[this.#rng.below(3 * known.length + 1)];
       await this.#change(endpoint, old === undefined ? 'add' : 'delete', old ?? `user${at}`);
-      await limit.sleep(nextInteger(this.#random, 0, maxPauseMs));
+      await limit.sleep(this.#rng.below(maxPauseMs));
     }
   }
 

@@ -4,7 +4,6 @@
  * a majority with the members that missed the write.
  */
 
-import { shuffle } from '../../../src/lab/model/faults/targets.ts';
 import type { FaultContext } from './fault-context.ts';
 
 /** The maximum number of write attempts, which other faults may cause to fail. */
@@ -24,7 +23,7 @@ export class WorstCaseRestart {
   readonly #upToDate: readonly string[];
 
   constructor(context: FaultContext, name: string) {
-    const others = shuffle(context.othersThan(name), context.random);
+    const others = context.rng.shuffle(context.othersThan(name));
     this.#context = context;
     this.#name = name;
     this.#lagging = others.slice(0, context.minority);

@@ -8,8 +8,8 @@ import { test } from 'node:test';
 import { mountDisk } from '../../../src/lab/model/disk/mounted-disk.ts';
 import { SimulatedDisk } from '../../../src/lab/model/disk/simulated-disk.ts';
 import { nothingSurvives } from '../../../src/lab/model/disk/survival.ts';
+import { Rng } from '../../../src/lab/model/rng.ts';
 import { VirtualClock } from '../../../src/lab/model/time/virtual-clock.ts';
-import { createRandom } from '../../../src/raft/index.ts';
 import {
   Engine,
   EngineFault,
@@ -37,7 +37,7 @@ const everything = { from: new Uint8Array(0), to: null };
 const positionAt = (index: number): Position => ({ index, metadata: Uint8Array.of(index, 1) });
 
 function createDisk(): SimulatedDisk {
-  return new SimulatedDisk({ clock: new VirtualClock(), random: createRandom(1), faults });
+  return new SimulatedDisk({ clock: new VirtualClock(), rng: new Rng(1), faults });
 }
 
 interface EngineCrashPoint extends CrashPoint {
@@ -56,11 +56,9 @@ async function recordPoints(
   const position = { durable: 0, written: 0 };
   const recorded = recordDisk(disk, (point) => points.push({ ...point, ...position }));
   const engine = await Engine.open(recorded, options);
-  const random = createRandom(7);
+  const rng = new Rng(7);
   for (let index = 1; index <= writes; index++) {
-    const changes = randomChanges(random).map(
-      ([key, value]) => [key, value?.slice(0, 40)] as const,
-    );
+    const changes = randomChanges(rng).map(([key, value]) => [key, value?.slice(0, 40)] as const);
     reference.write(changes);
     position.written = index;
     engine.write(toChanges(changes), positionAt(index));
@@ -101,10 +99,10 @@ async function check(disk: SimulatedDisk, reference: ReferenceEngine): Promise<n
 test('after a crash at any byte, the engine has all writes up to its reported position', async () => {
   const reference = new ReferenceEngine();
   const points = await recordPoints(reference, isDeep ? 60 : 25);
-  const random = createRandom(3);
+  const rng = new Rng(3);
   let crashes = 0;
   for (const point of points) {
-    for (const { disk, what } of disksAfter(point, random, isDeep ? 61 : 607)) {
+    for (const { disk, what } of disksAfter(point, rng, isDeep ? 61 : 607)) {
       crashes++;
       const index = await check(disk, reference).catch((error) => {
         throw new Error(`a crash before "${what}"`, { cause: error });
@@ -130,13 +128,11 @@ async function recordSnapshots(): Promise<(CrashPoint & { readonly kept: Retaine
   let kept: RetainedSnapshot = { manifest: null, entries: [] };
   const disk = recordDisk(createDisk(), (point) => points.push({ ...point, kept }));
   let { engine, snapshot } = await Engine.openAt(disk, null, options);
-  const random = createRandom(9);
+  const rng = new Rng(9);
   let index = 0;
   const write = (): void => {
     for (let writes = 0; writes < 3; writes++) {
-      const changes = randomChanges(random).map(
-        ([key, value]) => [key, value?.slice(0, 40)] as const,
-      );
+      const changes = randomChanges(rng).map(([key, value]) => [key, value?.slice(0, 40)] as const);
       engine.write(toChanges(changes), positionAt(++index));
     }
   };
@@ -169,9 +165,9 @@ async function recordSnapshots(): Promise<(CrashPoint & { readonly kept: Retaine
 }
 
 test('after a crash at any byte, the engine opens at its last snapshot', async () => {
-  const random = createRandom(4);
+  const rng = new Rng(4);
   for (const point of await recordSnapshots()) {
-    for (const { disk, what } of disksAfter(point, random, isDeep ? 199 : 1999)) {
+    for (const { disk, what } of disksAfter(point, rng, isDeep ? 199 : 1999)) {
       const { manifest, entries } = point.kept;
       const fail = (error: unknown): never => {
         throw new Error(`a crash before "${what}"`, { cause: error });
@@ -236,11 +232,11 @@ test('the engine rejects writes on a full disk, and accepts them again once spac
   const disk = createDisk();
   const reference = new ReferenceEngine();
   const engine = await Engine.open(mountDisk(disk), options);
-  const random = createRandom(5);
+  const rng = new Rng(5);
   let failures = 0;
   for (let index = 1; index <= 300; index++) {
     if (index % 30 === 0) disk.limitFreeSpace(1500);
-    const changes = randomChanges(random);
+    const changes = randomChanges(rng);
     const write = (): void => engine.write(toChanges(changes), positionAt(index));
     try {
       write();

@@ -5,7 +5,7 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { createRandom, nextInteger, type Random } from '../../../src/raft/index.ts';
+import { Rng } from '../../../src/lab/model/rng.ts';
 import {
   type Change,
   Engine,
@@ -46,7 +46,7 @@ interface OpenView {
 
 class RandomWorkload {
   readonly #disk = new MemoryDisk();
-  readonly #random: Random;
+  readonly #rng: Rng;
   readonly #options: EngineOptions;
   #reference = new ReferenceEngine();
   #views: OpenView[] = [];
@@ -54,7 +54,7 @@ class RandomWorkload {
   #engine!: Engine;
 
   constructor(seed: number) {
-    this.#random = createRandom(seed);
+    this.#rng = new Rng(seed);
     this.#options = seed % 2 === 0 ? small : smaller;
   }
 
@@ -97,7 +97,7 @@ class RandomWorkload {
   }
 
   async #step(): Promise<void> {
-    const kind = nextInteger(this.#random, 0, 102);
+    const kind = this.#rng.below(102);
     if (kind < 67) await this.#write();
     else if (kind < 70) await this.#writeSorted();
     else if (kind < 80) await this.#check(this.#engine, this.#reference);
@@ -119,7 +119,7 @@ class RandomWorkload {
 
   /** Injects a disk write failure. The next flush must persist the data that could not be written. */
   async #fillDisk(): Promise<void> {
-    let remaining = nextInteger(this.#random, 0, 6);
+    let remaining = this.#rng.below(6);
     this.#disk.onChange = (what) => {
       if (what === 'write' && remaining-- <= 0) throw new Error('ENOSPC: no space left on device');
     };
@@ -150,43 +150,43 @@ class RandomWorkload {
   }
 
   async #write(): Promise<void> {
-    const changes = randomChanges(this.#random);
+    const changes = randomChanges(this.#rng);
     this.#reference.write(changes);
-    const parts = nextInteger(this.#random, 0, changes.length + 1);
+    const parts = this.#rng.below(changes.length + 1);
     if (parts > 0) this.#engine.write(toChanges(changes.slice(0, parts)), null);
     const position = positionAt(this.#reference.log.length);
     this.#engine.write(toChanges(changes.slice(parts)), position);
-    if (nextInteger(this.#random, 0, 3) === 0) await this.#engine.room();
+    if (this.#rng.below(3) === 0) await this.#engine.room();
   }
 
   /** Later writes must take precedence over a bulk load, even if they are made before it completes. */
   async #writeSorted(): Promise<void> {
-    const changes = randomChanges(this.#random);
+    const changes = randomChanges(this.#rng);
     this.#reference.write(changes);
     const sorted = [...new Map(changes)].sort(([one], [other]) => (one < other ? -1 : 1));
     const writing = this.#engine.writeSorted(toChanges(sorted));
     this.#engine.write([], positionAt(this.#reference.log.length));
-    for (let writes = nextInteger(this.#random, 0, 30); writes > 0; writes--) await this.#write();
+    for (let writes = this.#rng.below(30); writes > 0; writes--) await this.#write();
     await writing;
   }
 
   async #endView(): Promise<void> {
-    const [open] = this.#views.splice(nextInteger(this.#random, 0, this.#views.length + 1), 1);
+    const [open] = this.#views.splice(this.#rng.below(this.#views.length + 1), 1);
     if (open === undefined) return;
     await this.#check(open.view, open.reference);
-    const range = randomRange(this.#random);
+    const range = randomRange(this.#rng);
     assert.equal(await open.view.count(toRange(range)), open.reference.read(range, 1000).length);
     open.view.release();
   }
 
   async #check(engine: Pick<View, 'get' | 'read'>, reference: ReferenceEngine): Promise<void> {
     for (let at = 0; at < 5; at++) {
-      const key = randomKey(this.#random);
+      const key = randomKey(this.#rng);
       const value = await engine.get(bytesOf(key));
       assert.equal(value && textOf(value), reference.get(key), JSON.stringify(key));
     }
-    const range = randomRange(this.#random);
-    const limit = nextInteger(this.#random, 0, 2) === 0 ? 1000 : nextInteger(this.#random, 0, 9);
+    const range = randomRange(this.#rng);
+    const limit = this.#rng.below(2) === 0 ? 1000 : this.#rng.below(9);
     for (const isReverse of [false, true]) {
       const entries = toStrings(await engine.read(toRange(range), limit, isReverse));
       assert.deepEqual(entries, reference.read(range, limit, isReverse), JSON.stringify(range));
@@ -195,11 +195,11 @@ class RandomWorkload {
 
   /** Loaded keys must be readable synchronously, and reflect the writes since the load. */
   async #load(): Promise<void> {
-    const keys = [randomKey(this.#random), randomKey(this.#random)];
-    const range = randomRange(this.#random);
+    const keys = [randomKey(this.#rng), randomKey(this.#rng)];
+    const range = randomRange(this.#rng);
     const needs = { keys: keys.map(bytesOf), ranges: [toRange(range)] };
     const loaded = await this.#engine.load(needs);
-    for (let writes = nextInteger(this.#random, 0, 30); writes > 0; writes--) await this.#write();
+    for (let writes = this.#rng.below(30); writes > 0; writes--) await this.#write();
     for (const key of keys) {
       const value = loaded.get(bytesOf(key));
       assert.equal(value && textOf(value), this.#reference.get(key), JSON.stringify(key));
@@ -216,7 +216,7 @@ class RandomWorkload {
 }
 
 for (let seed = 1; seed <= (isDeep ? 80 : 8); seed++) {
-  test(`the engine matches a reference sorted map under random operations, seed ${seed}`, () =>
+  test(`the engine matches a reference sorted map under rng operations, seed ${seed}`, () =>
     new RandomWorkload(seed).run(400));
 }
 

@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { createRandom } from '../../../src/raft/index.ts';
+import { Rng } from '../../../src/lab/model/rng.ts';
 import {
   Engine,
   type EngineOptions,
@@ -23,9 +23,9 @@ async function fill(
   seed: number,
   last: number,
 ): Promise<void> {
-  const random = createRandom(seed);
+  const rng = new Rng(seed);
   while (reference.log.length < last) {
-    const changes = randomChanges(random);
+    const changes = randomChanges(rng);
     reference.write(changes);
     engine.write(toChanges(changes), { index: reference.log.length, metadata });
     await engine.room();

@@ -1,6 +1,7 @@
 /** A simulated cluster with slow peer links, in virtual time. Clients reach their member without delay. */
 
 import assert from 'node:assert/strict';
+import { Rng } from '../../../src/lab/model/rng.ts';
 import type { MessageType } from '../../../src/store/rpc/protobuf/message-type.ts';
 import type { Member } from '../../../src/store/server/member/member.ts';
 import { Hosts } from '../../rigs/network/hosts.ts';
@@ -8,7 +9,6 @@ import { type Link, perfectLink } from '../../rigs/network/wire.ts';
 import { ActiveFaults } from '../../rigs/store-simulator/active-faults.ts';
 import { Connection } from '../../rigs/store-simulator/connection.ts';
 import { Machine, peerUrlOf } from '../../rigs/store-simulator/machine.ts';
-import { Rng } from '../../rigs/store-simulator/rng.ts';
 import type { RandomThresholds } from '../../rigs/store-simulator/thresholds.ts';
 import { World } from '../../rigs/store-simulator/world.ts';
 
@@ -36,7 +36,7 @@ export class WanCluster {
   constructor(options: WanOptions) {
     this.#options = options;
     this.#rng = new Rng(options.seed ?? 1);
-    this.hosts = new Hosts(this.world.clock, this.#rng.random, 0.2, {
+    this.hosts = new Hosts(this.world.clock, this.#rng, 0.2, {
       linkOf: (from, to) => ({ ...perfectLink, ...options.linkOf(from, to) }),
     });
   }

@@ -1,6 +1,6 @@
 /** Generates random files for both sides of a handshake: chains, host names, and hand-edited PEM. */
 
-import type { Rng } from '../../rigs/store-simulator/rng.ts';
+import type { Rng } from '../../../src/lab/model/rng.ts';
 import {
   address,
   type CertificateSpec,

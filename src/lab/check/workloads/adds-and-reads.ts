@@ -3,19 +3,16 @@
  * client.
  */
 
-import { nextInteger, type Random } from '../../../raft/index.ts';
+import type { Rng } from '../../model/rng.ts';
 import type { Workload } from '../../model/workload/workload.ts';
 import type { ClientOperation, WorkloadDefinition } from './workload-definition.ts';
 
 const read: ClientOperation = { f: 'read', key: null, value: null };
 
 /** Creates a workload of half adds and half reads. `nextAdd` generates the next add operation. */
-export function addsAndReads(
-  random: Random,
-  nextAdd: () => ClientOperation,
-): Workload<ClientOperation> {
+export function addsAndReads(rng: Rng, nextAdd: () => ClientOperation): Workload<ClientOperation> {
   return {
-    next: () => (nextInteger(random, 0, 2) === 0 ? nextAdd() : read),
+    next: () => (rng.below(2) === 0 ? nextAdd() : read),
     replaceProcess: () => {},
   };
 }

@@ -25,9 +25,9 @@ export const broadcast: WorkloadDefinition = {
       accept: (reply) => validateReplyFields(reply, 'topology_ok', []),
     });
   },
-  create({ random }) {
+  create({ rng }) {
     let next = 0;
-    return addsAndReads(random, () => ({ f: 'broadcast', key: null, value: next++ }));
+    return addsAndReads(rng, () => ({ f: 'broadcast', key: null, value: next++ }));
   },
   protocol: strictProtocol({
     broadcast: {

@@ -4,7 +4,6 @@
  * counter.
  */
 
-import { nextInteger } from '../../../raft/index.ts';
 import { addsAndReads, finalReads } from './adds-and-reads.ts';
 import { checkCounterWorkload, counterClaim } from './counter-check.ts';
 import { strictProtocol, validateInteger } from './strict-protocol.ts';
@@ -24,11 +23,11 @@ function counter(name: string, minDelta: number): WorkloadDefinition {
     advisoryModels: ['linearizable'],
     answersAlone: (models) => !models.includes('linearizable'),
     claim: counterClaim,
-    create: ({ random }) =>
-      addsAndReads(random, () => ({
+    create: ({ rng }) =>
+      addsAndReads(rng, () => ({
         f: 'add',
         key: null,
-        value: nextInteger(random, minDelta, 5),
+        value: rng.integer(minDelta, 5),
       })),
     protocol: strictProtocol({
       add: { toRequest: ({ value }) => ({ type: 'add', delta: value }), reply: 'add_ok' },

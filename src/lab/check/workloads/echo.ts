@@ -1,6 +1,5 @@
 /** The echo workload as in Maelstrom: a node must return each string unchanged. */
 
-import { nextInteger } from '../../../raft/index.ts';
 import { callsOf, successfulCalls } from './calls-of.ts';
 import { describeClient, describeFindings, truncate } from './describe-calls.ts';
 import { strictProtocol } from './strict-protocol.ts';
@@ -38,8 +37,8 @@ export const echo: WorkloadDefinition = {
   consistencyModels: [],
   answersAlone: () => true,
   claim: () => 'every echo matched its request',
-  create: ({ random }) => ({
-    next: () => ({ f: 'echo', key: null, value: `Please echo ${nextInteger(random, 0, 128)}` }),
+  create: ({ rng }) => ({
+    next: () => ({ f: 'echo', key: null, value: `Please echo ${rng.below(128)}` }),
     replaceProcess: () => {},
   }),
   protocol: strictProtocol({

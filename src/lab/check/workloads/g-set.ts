@@ -16,9 +16,9 @@ export const gSet: WorkloadDefinition = {
   advisoryModels: ['linearizable'],
   answersAlone: (models) => !models.includes('linearizable'),
   claim: (context) => setClaim(context, 'element'),
-  create({ random }) {
+  create({ rng }) {
     let next = 0;
-    return addsAndReads(random, () => ({ f: 'add', key: null, value: next++ }));
+    return addsAndReads(rng, () => ({ f: 'add', key: null, value: next++ }));
   },
   protocol: strictProtocol({
     add: { toRequest: ({ value }) => ({ type: 'add', element: value }), reply: 'add_ok' },

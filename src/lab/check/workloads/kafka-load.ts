@@ -6,7 +6,7 @@
  */
 
 import { isJsonObject, type Json } from '../../../machine/json.ts';
-import { nextFraction, nextInteger, type Random } from '../../../raft/index.ts';
+import type { Rng } from '../../model/rng.ts';
 import type { ClientOperation, Completion } from '../../model/workload/client-operation.ts';
 import type { Workload } from '../../model/workload/workload.ts';
 import { KeyPool } from './key-pool.ts';
@@ -39,7 +39,7 @@ interface Consumer {
 }
 
 export class KafkaLoad implements Workload<ClientOperation, Completion> {
-  readonly #random: Random;
+  readonly #rng: Rng;
   readonly #pool: KeyPool;
   readonly #consumers = new Map<number, Consumer>();
   /** All keys that any client has sent to. */
@@ -50,9 +50,9 @@ export class KafkaLoad implements Workload<ClientOperation, Completion> {
   /** The result of each client's most recent operation in the final phase of the test. */
   readonly #lastFinal = new Map<number, Completion>();
 
-  constructor(random: Random, options: WorkloadOptions) {
-    this.#random = random;
-    this.#pool = new KeyPool(random, options.keyCount, options.maxWritesPerKey);
+  constructor(rng: Rng, options: WorkloadOptions) {
+    this.#rng = rng;
+    this.#pool = new KeyPool(rng, options.keyCount, options.maxWritesPerKey);
   }
 
   next(client: number): ClientOperation {
@@ -63,10 +63,10 @@ export class KafkaLoad implements Workload<ClientOperation, Completion> {
       return { f: 'commit_offsets', key: null, value };
     }
     const chance = positions.size === 0 ? firstAssignChance : assignChance;
-    if (nextFraction(this.#random) < chance) {
+    if (this.#rng.chance(chance)) {
       return { f: 'list_committed_offsets', key: null, value: this.#randomKeys() };
     }
-    if (nextFraction(this.#random) < 0.5) {
+    if (this.#rng.chance(0.5)) {
       return { f: 'poll', key: null, value: Object.fromEntries(positions) };
     }
     const { key, value } = this.#pool.pickWrite();
@@ -136,12 +136,12 @@ export class KafkaLoad implements Workload<ClientOperation, Completion> {
   /** Picks random keys to assign to a client. Sometimes includes keys with messages that no client has polled yet. */
   #randomKeys(): readonly string[] {
     const keys = new Set<string>();
-    if (nextInteger(this.#random, 0, 3) === 0) {
+    if (this.#rng.below(3) === 0) {
       for (const [key, offset] of this.#sent) {
         if (keys.size < maxAssigned / 2 && (this.#polled.get(key) ?? -1) < offset) keys.add(key);
       }
     }
-    const count = nextInteger(this.#random, 1, maxAssigned / 2 + 1);
+    const count = this.#rng.integer(1, maxAssigned / 2 + 1);
     for (let draws = 0; draws < count; draws++) keys.add(String(this.#pool.pickReadKey()));
     return [...keys];
   }

@@ -81,7 +81,7 @@ export const kafka: WorkloadDefinition = {
     consistencyModels.length === 0
       ? 'no message was lost, and none was delivered out of order'
       : `no message was lost, and none was delivered out of order: ${consistencyModels.join(', ')}`,
-  create: ({ random, options }) => new KafkaLoad(random, options),
+  create: ({ rng, options }) => new KafkaLoad(rng, options),
   protocol,
   // At the end, one client per node polls all keys, to check that every node has every message.
   final:

@@ -4,7 +4,7 @@
  * distribution, so that some are contended and others are not.
  */
 
-import { nextFraction, type Random } from '../../../raft/index.ts';
+import type { Rng } from '../../model/rng.ts';
 
 interface ActiveKey {
   readonly key: number;
@@ -12,13 +12,13 @@ interface ActiveKey {
 }
 
 export class KeyPool {
-  readonly #random: Random;
+  readonly #rng: Rng;
   readonly #writesPerKey: number;
   readonly #active: ActiveKey[];
   #nextKey: number;
 
-  constructor(random: Random, keyCount: number, writesPerKey: number) {
-    this.#random = random;
+  constructor(rng: Rng, keyCount: number, writesPerKey: number) {
+    this.#rng = rng;
     this.#writesPerKey = writesPerKey;
     this.#active = Array.from({ length: keyCount }, (_, key) => ({ key, writes: 0 }));
     this.#nextKey = keyCount;
@@ -50,7 +50,7 @@ export class KeyPool {
   #pickSlot(): number {
     const count = this.#active.length;
     let slot = count - 1;
-    while (nextFraction(this.#random) < 0.5) slot = slot === 0 ? count - 1 : slot - 1;
+    while (this.#rng.chance(0.5)) slot = slot === 0 ? count - 1 : slot - 1;
     return slot;
   }
 }

@@ -8,7 +8,7 @@
  */
 
 import type { Body } from '../../../maelstrom/message.ts';
-import { nextInteger, type Random } from '../../../raft/index.ts';
+import type { Rng } from '../../model/rng.ts';
 import type { ClientOperation, Completion } from '../../model/workload/client-operation.ts';
 import type { Protocol, Workload } from '../../model/workload/workload.ts';
 import { checkHistory, describeResult } from '../checker/index.ts';
@@ -43,14 +43,14 @@ interface Group {
 }
 
 export class LinKvWorkload implements Workload<Operation> {
-  readonly #random: Random;
+  readonly #rng: Rng;
   readonly #groupSize: number;
   readonly #groups: Group[];
   #nextKey = 0;
 
   /** @param concurrency the number of clients, a multiple of twice the number of nodes */
-  constructor(nodeCount: number, concurrency: number, random: Random) {
-    this.#random = random;
+  constructor(nodeCount: number, concurrency: number, rng: Rng) {
+    this.#rng = rng;
     this.#groupSize = 2 * nodeCount;
     this.#groups = Array.from({ length: concurrency / this.#groupSize }, () => this.#newGroup());
   }
@@ -60,9 +60,9 @@ export class LinKvWorkload implements Workload<Operation> {
     const { key } = this.#groupOf(client);
     const isReader = client % this.#groupSize < this.#groupSize / 2;
     if (isReader) return { f: 'read', key, value: null };
-    const randomValue = (): number => nextInteger(this.#random, 0, valueCount);
+    const randomValue = (): number => this.#rng.below(valueCount);
     // Two compare-and-sets for each write.
-    return nextInteger(this.#random, 0, 3) === 0
+    return this.#rng.below(3) === 0
       ? { f: 'write', key, value: randomValue() }
       : { f: 'cas', key, value: [randomValue(), randomValue()] };
   }
@@ -127,7 +127,7 @@ export const linKv: WorkloadDefinition = {
   claim: () => 'the history is linearizable',
   validWord: 'linearizable',
   reusesClients: true,
-  create: ({ nodes, concurrency, random }) => new LinKvWorkload(nodes.length, concurrency, random),
+  create: ({ nodes, concurrency, rng }) => new LinKvWorkload(nodes.length, concurrency, rng),
   protocol: linKvProtocol,
   check,
 };

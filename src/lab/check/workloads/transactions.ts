@@ -4,8 +4,8 @@
  */
 
 import { canonicalJson, type Json } from '../../../machine/json.ts';
-import { nextFraction, nextInteger, type Random } from '../../../raft/index.ts';
 import type { AnswersAlone } from '../../model/history/availability-bound.ts';
+import type { Rng } from '../../model/rng.ts';
 import type { ClientOperation } from '../../model/workload/client-operation.ts';
 import type { Workload } from '../../model/workload/workload.ts';
 import {
@@ -35,20 +35,20 @@ import type {
 type Step = readonly [verb: string, key: Json, value: Json];
 
 export class TransactionWorkload implements Workload<ClientOperation> {
-  readonly #random: Random;
+  readonly #rng: Rng;
   readonly #maxLength: number;
   readonly #writeVerb: string;
   readonly #pool: KeyPool;
 
-  constructor(random: Random, options: WorkloadOptions, writeVerb: string) {
-    this.#random = random;
+  constructor(rng: Rng, options: WorkloadOptions, writeVerb: string) {
+    this.#rng = rng;
     this.#maxLength = options.maxTxnLength;
     this.#writeVerb = writeVerb;
-    this.#pool = new KeyPool(random, options.keyCount, options.maxWritesPerKey);
+    this.#pool = new KeyPool(rng, options.keyCount, options.maxWritesPerKey);
   }
 
   next(): ClientOperation {
-    const length = nextInteger(this.#random, 1, this.#maxLength + 1);
+    const length = this.#rng.integer(1, this.#maxLength + 1);
     return { f: 'txn', key: null, value: Array.from({ length }, () => this.#step()) };
   }
 
@@ -56,7 +56,7 @@ export class TransactionWorkload implements Workload<ClientOperation> {
   replaceProcess(): void {}
 
   #step(): Step {
-    if (nextFraction(this.#random) < 0.5) return ['r', this.#pool.pickReadKey(), null];
+    if (this.#rng.chance(0.5)) return ['r', this.#pool.pickReadKey(), null];
     const { key, value } = this.#pool.pickWrite();
     return [this.#writeVerb, key, value];
   }
@@ -88,8 +88,8 @@ export function transactionWorkload<Read>(kind: TransactionKind<Read>): Workload
     answersAlone: (models) => mayAnswerAlone(kind, modelsOf({ consistencyModels: models })),
     claim: (context) => kind.claimOf(modelsOf(context).join(', ')),
     reusesClients: true,
-    create: ({ random, options }: WorkloadSetup) =>
-      new TransactionWorkload(random, options, kind.writeVerb),
+    create: ({ rng, options }: WorkloadSetup) =>
+      new TransactionWorkload(rng, options, kind.writeVerb),
     protocol: strictProtocol({
       txn: {
         toRequest: ({ value }) => ({ type: 'txn', txn: value }),

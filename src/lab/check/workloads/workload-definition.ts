@@ -6,9 +6,9 @@
 
 import type { Json } from '../../../machine/json.ts';
 import type { Body } from '../../../maelstrom/message.ts';
-import type { Random } from '../../../raft/index.ts';
 import type { AnswersAlone } from '../../model/history/availability-bound.ts';
 import type { ClientEvent } from '../../model/history/history.ts';
+import type { Rng } from '../../model/rng.ts';
 import type { ClientOperation, Completion } from '../../model/workload/client-operation.ts';
 import type { Protocol, Workload } from '../../model/workload/workload.ts';
 import type { CheckResult } from '../checker/index.ts';
@@ -41,7 +41,7 @@ export interface WorkloadSetup {
   readonly nodes: readonly string[];
   /** The number of clients; client k is bound to node k mod n. */
   readonly concurrency: number;
-  readonly random: Random;
+  readonly rng: Rng;
   readonly options: WorkloadOptions;
 }
 

@@ -3,8 +3,8 @@
  * whole or in part. The disk can be configured to be slow, full, failing or corrupted.
  */
 
-import { nextFraction, nextInteger, type Random } from '../../../raft/index.ts';
 import type { Clock } from '../../../replica/index.ts';
+import type { Rng } from '../rng.ts';
 import type { SimulatedFile } from './simulated-file.ts';
 import { randomSurvival, type Survival, type SurvivalChances } from './survival.ts';
 
@@ -20,7 +20,7 @@ export interface SimulatedDiskFaults extends SurvivalChances {
 
 export interface SimulatedDiskOptions {
   readonly clock: Pick<Clock, 'after'>;
-  readonly random: Random;
+  readonly rng: Rng;
   readonly faults: SimulatedDiskFaults;
   /** Returns the free space in bytes, if this disk shares its capacity with other simulated disks. */
   readonly freeBytes?: () => number;
@@ -71,7 +71,7 @@ export class SimulatedDisk {
 
   /** Sets the disk's capacity so that a random amount of space, up to the given number of bytes, remains free. */
   limitFreeSpace(maxBytes: number): void {
-    this.capacityBytes = this.usedBytes + nextInteger(this.#options.random, 0, maxBytes + 1);
+    this.capacityBytes = this.usedBytes + this.#options.rng.below(maxBytes + 1);
   }
 
   get usedBytes(): number {
@@ -109,7 +109,7 @@ export class SimulatedDisk {
    * Simulates a power failure. Pending operations never complete. `survival` decides which unsynced data survives, and
    * is random by default.
    */
-  crash(survival: Survival = randomSurvival(this.#options.random, this.faults)): void {
+  crash(survival: Survival = randomSurvival(this.#options.rng, this.faults)): void {
     this.#failedChanges.length = 0;
     this.kill();
     const files = new Set([...this.#names.values(), ...this.#durableNames.values()]);
@@ -127,7 +127,7 @@ export class SimulatedDisk {
     const files = [...this.#names].filter(([name]) => mayCorrupt(name));
     const bits = 8 * sumOf(files, ([, file]) => file.durableLength);
     if (bits === 0) return null;
-    let bit = nextInteger(this.#options.random, 0, bits);
+    let bit = this.#options.rng.below(bits);
     for (const [name, file] of files) {
       if (bit < 8 * file.durableLength) {
         file.flip(bit);
@@ -216,21 +216,21 @@ export class SimulatedDisk {
   }
 
   #randomSurvival(): Survival {
-    return randomSurvival(this.#options.random, this.faults);
+    return randomSurvival(this.#options.rng, this.faults);
   }
 
   /** Decides the outcome of a write, which an injected failure or a full disk may cut short. */
   decideWrite(file: SimulatedFile, bytes: number, position: number): WriteOutcome {
-    const { random } = this.#options;
+    const { rng } = this.#options;
     if (this.#occurs(this.faults.diskFailure)) {
-      return { bytes: nextInteger(random, 0, bytes), failure: this.#inject('write') };
+      return { bytes: rng.below(bytes), failure: this.#inject('write') };
     }
     const growth = Math.max(0, position + bytes - file.length);
     const free = growth === 0 ? 0 : this.#freeBytes;
     if (growth <= free) return { bytes, failure: null };
     this.#options.onFailure?.('ENOSPC', false);
     const fits = Math.max(0, bytes - (growth - free));
-    const written = nextFraction(random) < 0.5 ? 0 : nextInteger(random, 0, fits + 1);
+    const written = rng.chance(0.5) ? 0 : rng.below(fits + 1);
     return { bytes: written, failure: this.#fail('ENOSPC', 'no space left') };
   }
 
@@ -246,7 +246,7 @@ export class SimulatedDisk {
   }
 
   #occurs(chance: number): boolean {
-    return chance > 0 && nextFraction(this.#options.random) < chance;
+    return chance > 0 && this.#options.rng.chance(chance);
   }
 
   #inject(call: 'write' | 'sync'): Error {
@@ -265,11 +265,11 @@ export class SimulatedDisk {
 
   /** Runs the action after a simulated fsync delay, unless the process crashes first. */
   afterSync(action: () => void): void {
-    const { clock, random } = this.#options;
+    const { clock, rng } = this.#options;
     const { diskMs } = this.faults;
     if (diskMs === 0) return action();
     const incarnation = this.#crashes;
-    clock.after(2 * diskMs * nextFraction(random), () => {
+    clock.after(rng.around(diskMs), () => {
       if (incarnation === this.#crashes) action();
     });
   }

@@ -1,6 +1,6 @@
 /** Decides which unsynced data survives a crash. */
 
-import { nextFraction, nextInteger, type Random } from '../../../raft/index.ts';
+import type { Rng } from '../rng.ts';
 
 export interface Survival {
   /** Returns how many of the unsynced directory changes survive a crash, counted from the oldest. */
@@ -24,13 +24,13 @@ export interface SurvivalChances {
   readonly looseSectors: number;
 }
 
-export function randomSurvival(random: Random, chances: SurvivalChances): Survival {
-  const upTo = (count: number): number => nextInteger(random, 0, count + 1);
+export function randomSurvival(rng: Rng, chances: SurvivalChances): Survival {
+  const upTo = (count: number): number => rng.below(count + 1);
   const { lostWrites, looseSectors } = chances;
-  if (nextFraction(random) < lostWrites) return nothingSurvives;
+  if (rng.chance(lostWrites)) return nothingSurvives;
   return {
     names: upTo,
-    bytes: (written) => (nextFraction(random) < looseSectors ? null : upTo(written)),
+    bytes: (written) => (rng.chance(looseSectors) ? null : upTo(written)),
     sector: upTo,
   };
 }

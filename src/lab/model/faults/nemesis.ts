@@ -3,10 +3,11 @@
  * times, so different kinds overlap in every possible way.
  */
 
-import { nextFraction, nextInteger, type Random } from '../../../raft/index.ts';
 import type { Cancel, Clock } from '../../../replica/index.ts';
 import type { Grudge, MaelstromNetwork } from '../network/maelstrom-network.ts';
+import type { Rng } from '../rng.ts';
 import { type PartitionShape, partitionShapes, randomPartition } from './partitions.ts';
+import { repeatAtRandom } from './schedule.ts';
 import { randomTarget, type Target } from './targets.ts';
 
 export const faultKinds = ['partition', 'kill', 'pause'] as const;
@@ -57,7 +58,7 @@ export interface NemesisOptions {
    * Returns a separate random generator for each kind of fault, so that enabling one kind does not change the schedule
    * of the others.
    */
-  readonly randomOf: (kind: FaultKind) => Random;
+  readonly rngOf: (kind: FaultKind) => Rng;
   readonly network: Pick<MaelstromNetwork, 'partition' | 'heal'>;
   readonly processes: Processes;
   readonly nodes: readonly string[];
@@ -84,41 +85,27 @@ export function startNemesis(options: NemesisOptions): Cancel {
 }
 
 interface Fault {
-  readonly begin: (random: Random) => void;
+  readonly begin: (rng: Rng) => void;
   /** Ends the fault. If this returns a promise, the delay before the next fault starts when the promise resolves. */
   readonly end: () => Promise<void> | void;
 }
 
 function alternate(options: NemesisOptions, kind: FaultKind, fault: Fault): Cancel {
-  const { clock, intervalMs } = options;
-  const random = options.randomOf(kind);
-  let isStopped = false;
-  let cancel: Cancel = () => {};
-  const wait = (action: () => void): void => {
-    if (!isStopped) cancel = clock.after(2 * intervalMs * nextFraction(random), action);
+  const rng = options.rngOf(kind);
+  let isActive = false;
+  const toggle = (): Promise<void> | void => {
+    isActive = !isActive;
+    return isActive ? fault.begin(rng) : fault.end();
   };
-  const begin = (): void => {
-    fault.begin(random);
-    wait(end);
-  };
-  const end = (): void => {
-    const ended = fault.end();
-    if (ended === undefined) wait(begin);
-    else void ended.then(() => wait(begin));
-  };
-  if (kind === 'partition') begin();
-  else wait(begin);
-  return () => {
-    isStopped = true;
-    cancel();
-  };
+  if (kind === 'partition') void toggle();
+  return repeatAtRandom(options.clock, rng, options.intervalMs, toggle);
 }
 
 const faults: { readonly [Kind in FaultKind]: (options: NemesisOptions) => Fault } = {
   partition: ({ network, nodes, onEvent }) => ({
-    begin(random) {
-      const shape = partitionShapes[nextInteger(random, 0, partitionShapes.length)] ?? 'one';
-      const grudge = randomPartition(shape, nodes, random);
+    begin(rng) {
+      const shape = rng.pick(partitionShapes);
+      const grudge = randomPartition(shape, nodes, rng);
       network.partition(grudge);
       onEvent({ f: 'start-partition', shape, grudge });
     },
@@ -128,8 +115,8 @@ const faults: { readonly [Kind in FaultKind]: (options: NemesisOptions) => Fault
     },
   }),
   kill: ({ processes, nodes, onEvent }) => ({
-    begin(random) {
-      const chosen = randomTarget(nodes, random);
+    begin(rng) {
+      const chosen = randomTarget(nodes, rng);
       onEvent({ f: 'kill', target: chosen.target, nodes: processes.kill(chosen.nodes) });
     },
     end() {
@@ -140,8 +127,8 @@ const faults: { readonly [Kind in FaultKind]: (options: NemesisOptions) => Fault
   pause: ({ processes, nodes, onEvent }) => {
     let isOn = false;
     return {
-      begin(random) {
-        const chosen = randomTarget(nodes, random);
+      begin(rng) {
+        const chosen = randomTarget(nodes, rng);
         const paused = processes.pause(chosen.nodes);
         // All chosen nodes may have been killed already.
         isOn = paused.length > 0;

@@ -3,9 +3,8 @@
  * runs of Maelstrom).
  */
 
-import { nextInteger, type Random } from '../../../raft/index.ts';
 import type { Grudge } from '../network/maelstrom-network.ts';
-import { shuffle } from './targets.ts';
+import type { Rng } from '../rng.ts';
 
 export const partitionShapes = ['one', 'majority', 'majorities-ring', 'minority-third'] as const;
 export type PartitionShape = (typeof partitionShapes)[number];
@@ -25,9 +24,9 @@ export const allPartitionShapes: readonly AnyPartitionShape[] = [
 export function randomPartition(
   shape: AnyPartitionShape,
   nodes: readonly string[],
-  random: Random,
+  rng: Rng,
 ): Grudge {
-  const shuffled = shuffle(nodes, random);
+  const shuffled = rng.shuffle(nodes);
   const [first = ''] = shuffled;
   const others = new Set(shuffled.slice(1));
   switch (shape) {
@@ -38,9 +37,7 @@ export function randomPartition(
     case 'one-mute':
       return new Map(Array.from(others, (node) => [node, new Set([first])]));
     case 'some-links':
-      return new Map(
-        nodes.map((node) => [node, new Set(nodes.filter(() => nextInteger(random, 0, 5) < 2))]),
-      );
+      return new Map(nodes.map((node) => [node, new Set(nodes.filter(() => rng.below(5) < 2))]));
     case 'one':
       return split(shuffled, 1);
     case 'majority':
@@ -49,7 +46,7 @@ export function randomPartition(
       // Isolate fewer than a third of the nodes. In a three-node cluster, no node is isolated.
       return split(shuffled, Math.floor((nodes.length - 1) / 3));
     case 'majorities-ring':
-      return nodes.length <= 5 ? smallRing(shuffled) : largeRing(shuffled, random);
+      return nodes.length <= 5 ? smallRing(shuffled) : largeRing(shuffled, rng);
   }
 }
 
@@ -94,12 +91,12 @@ function smallRing(nodes: readonly string[]): Grudge {
  * Builds the `majorities-ring` partition for more than five nodes, by linking the least connected nodes until every
  * node can reach a majority.
  */
-function largeRing(nodes: readonly string[], random: Random): Grudge {
+function largeRing(nodes: readonly string[], rng: Rng): Grudge {
   const majority = Math.floor(nodes.length / 2) + 1;
   const links = new Map(nodes.map((node) => [node, new Set([node])]));
   const linksOf = (node: string): Set<string> => links.get(node) ?? new Set();
   for (;;) {
-    const order = shuffle(nodes, random).sort((a, b) => linksOf(a).size - linksOf(b).size);
+    const order = rng.shuffle(nodes).sort((a, b) => linksOf(a).size - linksOf(b).size);
     const [leastConnected = ''] = order;
     if (linksOf(leastConnected).size >= majority) break;
     const partner = order.find((other) => !linksOf(leastConnected).has(other)) ?? leastConnected;

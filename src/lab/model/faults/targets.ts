@@ -3,7 +3,7 @@
  * `nemesis.combined`.
  */
 
-import { nextInteger, type Random } from '../../../raft/index.ts';
+import type { Rng } from '../rng.ts';
 
 export const targets = ['one', 'minority', 'majority', 'all'] as const;
 export type Target = (typeof targets)[number];
@@ -13,10 +13,10 @@ export type Target = (typeof targets)[number];
  */
 export function randomTarget(
   nodes: readonly string[],
-  random: Random,
+  rng: Rng,
 ): { readonly target: Target; readonly nodes: readonly string[] } {
-  const target = targets[nextInteger(random, 0, targets.length)] ?? 'one';
-  const chosen = new Set(shuffle(nodes, random).slice(0, sizeOf(target, nodes.length)));
+  const target = rng.pick(targets);
+  const chosen = new Set(rng.shuffle(nodes).slice(0, sizeOf(target, nodes.length)));
   return { target, nodes: nodes.filter((node) => chosen.has(node)) };
 }
 
@@ -33,13 +33,4 @@ function sizeOf(target: Target, nodeCount: number): number {
     case 'all':
       return nodeCount;
   }
-}
-
-export function shuffle<Item>(nodes: readonly Item[], random: Random): Item[] {
-  const shuffled = [...nodes];
-  for (let i = shuffled.length - 1; i > 0; i--) {
-    const j = nextInteger(random, 0, i + 1);
-    [shuffled[i], shuffled[j]] = [shuffled[j] as Item, shuffled[i] as Item];
-  }
-  return shuffled;
 }

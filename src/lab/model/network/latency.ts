@@ -1,6 +1,6 @@
 /** How long messages between servers take. */
 
-import { nextFraction, type Random } from '../../../raft/index.ts';
+import type { Rng } from '../rng.ts';
 
 export const latencyDistributions = ['constant', 'uniform', 'exponential'] as const;
 
@@ -10,14 +10,14 @@ export interface Latency {
 }
 
 /** One message's delay, in milliseconds. */
-export function randomLatencyMs({ meanMs, distribution }: Latency, random: Random): number {
+export function randomLatencyMs({ meanMs, distribution }: Latency, rng: Rng): number {
   switch (distribution) {
     case 'constant':
       return meanMs;
     case 'uniform':
-      return 2 * meanMs * nextFraction(random);
+      return rng.around(meanMs);
     case 'exponential':
-      return meanMs * nextExponential(random);
+      return meanMs * nextExponential(rng);
   }
 }
 
@@ -27,13 +27,13 @@ export function randomLatencyMs({ meanMs, distribution }: Latency, random: Rando
  * logarithm differs between JavaScript engines, and the same seed must give the same run on all
  * of them.
  */
-function nextExponential(random: Random): number {
+function nextExponential(rng: Rng): number {
   for (let whole = 0; ; whole++) {
-    const first = nextFraction(random);
+    const first = rng.fraction();
     let last = first;
     let isOdd = true;
     for (;;) {
-      const next = nextFraction(random);
+      const next = rng.fraction();
       if (next >= last) break;
       last = next;
       isOdd = !isOdd;

@@ -15,8 +15,8 @@
  */
 
 import type { Body } from '../../../maelstrom/message.ts';
-import { nextFraction, type Random } from '../../../raft/index.ts';
 import type { Cancel, Clock } from '../../../replica/index.ts';
+import type { Rng } from '../rng.ts';
 import { type Latency, randomLatencyMs } from './latency.ts';
 
 /** The fields that every message body has in Maelstrom. */
@@ -68,7 +68,7 @@ export type NetworkEvent = 'send' | 'receive' | 'lose';
 
 export interface NetworkOptions<B extends AnyBody = Body> {
   readonly clock: Clock;
-  readonly random: Random;
+  readonly rng: Rng;
   readonly latency: Latency;
   /** Called whenever a message is sent, received or lost. */
   readonly onEvent: (event: NetworkEvent, envelope: Envelope<B>) => void;
@@ -252,13 +252,13 @@ export class MaelstromNetwork<B extends AnyBody = Body> {
   }
 
   #sendWithFaults(envelope: Envelope<B>, receiver: Endpoint<B>, faults: NetworkFaults): void {
-    const { random, mayDuplicate, onEvent } = this.#options;
+    const { rng, mayDuplicate, onEvent } = this.#options;
     const { loss, duplication, isReordering, spikeChance, spikeMs } = faults;
-    if (loss > 0 && nextFraction(random) < loss) return onEvent('lose', envelope);
-    const isDoubled = duplication > 0 && nextFraction(random) < duplication;
+    if (loss > 0 && rng.chance(loss)) return onEvent('lose', envelope);
+    const isDoubled = duplication > 0 && rng.chance(duplication);
     const copies = isDoubled && (mayDuplicate?.(envelope.message.body) ?? true) ? 2 : 1;
     for (let copy = 0; copy < copies; copy++) {
-      const isHeldUp = spikeChance > 0 && nextFraction(random) < spikeChance;
+      const isHeldUp = spikeChance > 0 && rng.chance(spikeChance);
       const delayMs = this.#randomLatencyMs() + (isHeldUp ? spikeMs : 0);
       if (isReordering) {
         this.#options.clock.after(delayMs, () => this.#deliverUnlessCut(receiver, envelope));
@@ -283,7 +283,7 @@ export class MaelstromNetwork<B extends AnyBody = Body> {
   }
 
   #randomLatencyMs(): number {
-    return randomLatencyMs(this.#latency, this.#options.random);
+    return randomLatencyMs(this.#latency, this.#options.rng);
   }
 
   /** Delivers the messages that are due, and sets a timer for the next. */

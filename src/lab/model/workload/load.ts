@@ -4,9 +4,9 @@
  * busy, the next operation starts as soon as one is free, so a slow system gets fewer requests.
  */
 
-import { nextFraction, nextInteger, type Random } from '../../../raft/index.ts';
 import type { Cancel, Clock } from '../../../replica/index.ts';
 import type { AnyBody, MaelstromNetwork } from '../network/maelstrom-network.ts';
+import type { Rng } from '../rng.ts';
 import { Client } from './client.ts';
 import { isNegativeReply } from './observation.ts';
 import { type CompletionBase, MalformedReply, type Protocol, type Workload } from './workload.ts';
@@ -21,7 +21,7 @@ export interface Recorder<Operation, Completion> {
 export interface LoadOptions<Operation, Completion extends CompletionBase, B extends AnyBody> {
   readonly clock: Clock;
   readonly network: MaelstromNetwork<B>;
-  readonly random: Random;
+  readonly rng: Rng;
   readonly nodes: readonly string[];
   readonly concurrency: number;
   /** Total operations per second. */
@@ -168,12 +168,12 @@ export class Load<Operation, Completion extends CompletionBase, B extends AnyBod
    * starting an operation takes time, but the average rate must hold.
    */
   #startDue(): void {
-    const { clock, random, rate } = this.#options;
+    const { clock, rng, rate } = this.#options;
     while (!this.#isFinished && !this.#isStarting && this.#free.length > 0) {
-      const position = nextInteger(random, 0, this.#free.length);
+      const position = rng.below(this.#free.length);
       const [worker] = this.#free.splice(position, 1);
       if (worker !== undefined) this.#start(worker);
-      this.#dueMs += (2 * 1000 * nextFraction(random)) / rate;
+      this.#dueMs += rng.around(1000) / rate;
       const waitMs = this.#dueMs - clock.now();
       if (waitMs >= 0) return this.#schedule(waitMs);
     }

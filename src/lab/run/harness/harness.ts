@@ -23,7 +23,6 @@ import {
   withoutLocations,
   writeTrace,
 } from '../../../observe/trace/index.ts';
-import { createRandom } from '../../../raft/index.ts';
 import { type Cancel, realClock } from '../../../replica/index.ts';
 import { TimerScope } from '../../../replica/timer-scope.ts';
 import type { WorkloadSetup } from '../../check/workloads/workload-definition.ts';
@@ -35,6 +34,7 @@ import {
   MaelstromNetwork,
   type NetworkEvent,
 } from '../../model/network/maelstrom-network.ts';
+import { Rng } from '../../model/rng.ts';
 import type { ClientOperation, Completion } from '../../model/workload/client-operation.ts';
 import { Load } from '../../model/workload/load.ts';
 import type { Workload } from '../../model/workload/workload.ts';
@@ -129,7 +129,7 @@ class Harness {
       messageCostMs > 0 ? new MessageCost(messageCostMs, nodes.length, this.#clock) : null;
     this.#network = new MaelstromNetwork({
       clock: this.#clock,
-      random: createRandom(options.seed),
+      rng: new Rng(options.seed),
       latency: options.latency,
       onEvent: (event, envelope) => this.#recordMessage(event, envelope),
     });
@@ -176,7 +176,7 @@ class Harness {
   }
 
   async #runAndCheck(): Promise<HarnessResult> {
-    addServices(this.#network, createRandom(this.#options.seed + 1), (service, client, type) =>
+    addServices(this.#network, new Rng(this.#options.seed + 1), (service, client, type) =>
       this.#warnOfUnknownType(service, client, type),
     );
     try {
@@ -266,7 +266,7 @@ class Harness {
    */
   #setupWith(stream: number): WorkloadSetup {
     const { nodes, concurrency, seed, workloadOptions: options } = this.#options;
-    return { nodes, concurrency, random: createRandom(seed + stream), options };
+    return { nodes, concurrency, rng: new Rng(seed + stream), options };
   }
 
   #createLoad(generator: Workload<ClientOperation, Completion>): HarnessLoad {
@@ -276,7 +276,7 @@ class Harness {
       ...this.#options,
       clock: this.#clock,
       network: this.#network,
-      random: createRandom(seed + 2),
+      rng: new Rng(seed + 2),
       clientTimeoutMs: timeoutOf(this.#options),
       beforeStart: this.#messageCost?.beforeStart,
       workload: generator,
@@ -320,7 +320,7 @@ class Harness {
     return startNemesis({
       clock: this.#clock,
       kinds: faults,
-      randomOf: (kind) => createRandom(seed + 4 + faultKinds.indexOf(kind)),
+      rngOf: (kind) => new Rng(seed + 4 + faultKinds.indexOf(kind)),
       network: this.#network,
       processes: this.#cluster,
       nodes,

@@ -15,8 +15,8 @@
 import { canonicalJson, type Json } from '../../../machine/json.ts';
 import { errorCodes } from '../../../maelstrom/errors.ts';
 import type { Body } from '../../../maelstrom/message.ts';
-import { nextInteger, type Random } from '../../../raft/index.ts';
 import type { MaelstromNetwork } from '../../model/network/maelstrom-network.ts';
+import type { Rng } from '../../model/rng.ts';
 
 /** Returns the reply, or null when the service does not know the type of the request. */
 type Service = (client: string, body: Body) => Body | null;
@@ -27,13 +27,13 @@ type Service = (client: string, body: Body) => Body | null;
  */
 export function addServices(
   network: MaelstromNetwork,
-  random: Random,
+  rng: Rng,
   onUnknownType: (service: string, client: string, type: string) => void = () => {},
 ): void {
   const services: { readonly [name: string]: Service } = {
     'lin-kv': linearizable(),
-    'seq-kv': sequential(random),
-    'lww-kv': lastWriteWins(random),
+    'seq-kv': sequential(rng),
+    'lww-kv': lastWriteWins(rng),
     'lin-tso': timestamps(),
   };
   for (const [name, service] of Object.entries(services)) {
@@ -62,7 +62,7 @@ function linearizable(): Service {
 
 const keptStates = 32;
 
-function sequential(random: Random): Service {
+function sequential(rng: Rng): Service {
   const newest = new Map<string, StoredValue>();
   /** An undo log of recent writes (each key and its previous value), from which older states are reconstructed. */
   const changes: { readonly key: string; readonly before: StoredValue }[] = [];
@@ -75,7 +75,7 @@ function sequential(random: Random): Service {
   };
   return (client, body) => {
     const key = keyOf(body);
-    const state = nextInteger(random, seen.get(client) ?? 0, lastState + 1);
+    const state = rng.integer(seen.get(client) ?? 0, lastState + 1);
     // If the chosen state is older than the retained ones, wrap around, as Maelstrom does.
     const stored = valueBefore(key, (lastState - state) % keptStates);
     const staleResult = perform(stored, body);
@@ -98,12 +98,12 @@ interface Replica {
   readonly items: Map<string, { readonly timestamp: number; readonly stored: StoredValue }>;
 }
 
-function lastWriteWins(random: Random): Service {
+function lastWriteWins(rng: Rng): Service {
   const replicas: readonly Replica[] = [
     { clock: 0, items: new Map() },
     { clock: 0, items: new Map() },
   ];
-  const randomReplica = (): Replica => replicas[nextInteger(random, 0, replicas.length)] as Replica;
+  const randomReplica = (): Replica => rng.pick(replicas);
   return (_client, body) => {
     merge(randomReplica(), randomReplica());
     const replica = randomReplica();

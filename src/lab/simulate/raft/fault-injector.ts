@@ -1,11 +1,13 @@
 /** Injects the faults of a run, each kind at its own random times. */
 
-import { asNodeId, nextFraction, nextInteger, type Random } from '../../../raft/index.ts';
+import { asNodeId } from '../../../raft/index.ts';
 import type { Cancel, Clock } from '../../../replica/index.ts';
 import { describeGrudge } from '../../model/faults/nemesis.ts';
 import { allPartitionShapes, randomPartition } from '../../model/faults/partitions.ts';
+import { repeatAtRandom } from '../../model/faults/schedule.ts';
 import type { AnyBody, MaelstromNetwork } from '../../model/network/maelstrom-network.ts';
 import { isolatedNodes } from '../../model/network/reachability.ts';
+import type { Rng } from '../../model/rng.ts';
 import type { Faults } from './faults.ts';
 import type { SimulatedNode } from './simulated-node.ts';
 import type { ReplicaControl } from './system.ts';
@@ -35,7 +37,7 @@ export interface FaultEvent {
 
 export interface FaultInjectorOptions<Command, B extends AnyBody> {
   readonly clock: Clock;
-  readonly random: Random;
+  readonly rng: Rng;
   readonly faults: Faults;
   readonly network: MaelstromNetwork<B>;
   readonly nodes: readonly SimulatedNode<Command, B>[];
@@ -81,14 +83,14 @@ export class FaultInjector<Command, B extends AnyBody> {
 
   /** Starts a node that is down, with a new clock speed. */
   startNode(node: SimulatedNode<Command, B>): void {
-    const { random, faults, onFault } = this.#options;
+    const { rng, faults, onFault } = this.#options;
     if (node.isUp) return;
-    if (this.#mayCorruptDisk() && nextFraction(random) < faults.rot) {
+    if (this.#mayCorruptDisk() && rng.chance(faults.rot)) {
       onFault({ fault: 'rot', nodes: [node.name], text: '' });
       node.corruptDisk();
     }
     onFault({ fault: 'restart', nodes: [node.name], text: '' });
-    node.start(1 + faults.clockSpread * (2 * nextFraction(random) - 1));
+    node.start(1 + faults.clockSpread * (2 * rng.fraction() - 1));
   }
 
   /** Whether a node's disk may be corrupted now. The cluster must be able to survive losing that node permanently. */
@@ -101,24 +103,15 @@ export class FaultInjector<Command, B extends AnyBody> {
 
   /** Schedules the restart of a node that is down for any reason. */
   startLater(node: SimulatedNode<Command, B>): void {
-    const { clock, random, faults } = this.#options;
+    const { clock, rng, faults } = this.#options;
     if (this.#isOver) clock.defer(() => this.startNode(node));
-    else clock.after(2 * faults.downMs * nextFraction(random), () => this.startNode(node));
+    else clock.after(rng.around(faults.downMs), () => this.startNode(node));
   }
 
   /** Runs `action` at random times, `everyMs` apart on average. */
   #repeat(everyMs: number, action: () => void): void {
-    if (everyMs === 0) return;
-    const { clock, random } = this.#options;
-    let cancel: Cancel = () => {};
-    const schedule = (): void => {
-      cancel = clock.after(2 * everyMs * nextFraction(random), () => {
-        action();
-        schedule();
-      });
-    };
-    schedule();
-    this.#cancels.push(() => cancel());
+    const { clock, rng } = this.#options;
+    if (everyMs > 0) this.#cancels.push(repeatAtRandom(clock, rng, everyMs, action));
   }
 
   /** Alternates overloads and normal periods, aligned so that the last overload ends with the fault phase. */
@@ -152,15 +145,15 @@ export class FaultInjector<Command, B extends AnyBody> {
   }
 
   #partition(): void {
-    const { random, network, onFault } = this.#options;
-    if (this.#isPartitioned && nextFraction(random) < 0.5) {
+    const { rng, network, onFault } = this.#options;
+    if (this.#isPartitioned && rng.chance(0.5)) {
       this.#isPartitioned = false;
       network.heal();
       onFault({ fault: 'heal', nodes: [], text: '' });
       return;
     }
-    const shape = allPartitionShapes[nextInteger(random, 0, allPartitionShapes.length)] ?? 'one';
-    const grudge = randomPartition(shape, this.#names, random);
+    const shape = rng.pick(allPartitionShapes);
+    const grudge = randomPartition(shape, this.#names, rng);
     this.#isPartitioned = true;
     network.partition(grudge);
     onFault({
@@ -172,25 +165,25 @@ export class FaultInjector<Command, B extends AnyBody> {
   }
 
   #crash(): void {
-    const { random, faults, nodes, onFault } = this.#options;
-    if (faults.massCrash > 0 && nextFraction(random) < faults.massCrash) {
+    const { rng, faults, nodes, onFault } = this.#options;
+    if (faults.massCrash > 0 && rng.chance(faults.massCrash)) {
       onFault({ fault: 'crashAll', nodes: this.#names, text: '' });
       for (const node of nodes) node.crash();
       return;
     }
-    const node = this.#pick();
+    const node = rng.pick(nodes);
     onFault({ fault: 'crash', nodes: [node.name], text: '' });
-    if (nextFraction(random) < 0.5) node.crash();
-    else node.crashAfter(nextInteger(random, 0, 12));
+    if (rng.chance(0.5)) node.crash();
+    else node.crashAfter(rng.below(12));
   }
 
   #pause(): void {
-    const { clock, random, faults, onFault } = this.#options;
-    const node = this.#pick();
+    const { clock, rng, faults, nodes, onFault } = this.#options;
+    const node = rng.pick(nodes);
     if (!node.isUp || node.isPaused) return;
     onFault({ fault: 'pause', nodes: [node.name], text: '' });
     node.pause();
-    clock.after(2 * faults.pauseMs * nextFraction(random), () => {
+    clock.after(rng.around(faults.pauseMs), () => {
       if (!node.isPaused) return;
       onFault({ fault: 'resume', nodes: [node.name], text: '' });
       node.resume();
@@ -198,8 +191,8 @@ export class FaultInjector<Command, B extends AnyBody> {
   }
 
   #changeMembership(): void {
-    const { random, onFault } = this.#options;
-    const samples = this.#names.map((name) => ({ name, draw: nextFraction(random) }));
+    const { rng, onFault } = this.#options;
+    const samples = this.#names.map((name) => ({ name, draw: rng.fraction() }));
     const voters = samples.filter(({ draw }) => draw < 0.6).map(({ name }) => name);
     const learners = samples.filter(({ draw }) => draw > 0.8).map(({ name }) => name);
     if (voters.length === 0) return;
@@ -215,7 +208,7 @@ export class FaultInjector<Command, B extends AnyBody> {
   }
 
   #transferLeadership(): void {
-    const target = this.#pick().name;
+    const target = this.#options.rng.pick(this.#names);
     this.#options.onFault({ fault: 'transferLeadership', nodes: [target], text: `to ${target}` });
     for (const replica of this.#leaders()) void replica.transferLeadership(asNodeId(target));
   }
@@ -226,12 +219,5 @@ export class FaultInjector<Command, B extends AnyBody> {
       const replica = node.view?.role.kind === 'leader' ? node.process?.replica : null;
       return replica === null || replica === undefined ? [] : [replica];
     });
-  }
-
-  #pick(): SimulatedNode<Command, B> {
-    const { random, nodes } = this.#options;
-    const node = nodes[nextInteger(random, 0, nodes.length)];
-    if (node === undefined) throw new Error('cannot pick a node: the cluster is empty');
-    return node;
   }
 }

@@ -3,8 +3,8 @@
  * shrink. 0 disables a fault.
  */
 
-import { nextFraction, nextInteger, type Random } from '../../../raft/index.ts';
 import type { NetworkFaults } from '../../model/network/maelstrom-network.ts';
+import type { Rng } from '../../model/rng.ts';
 import type { FileFaults } from './node-log-store.ts';
 
 /** The faults to inject. Probabilities are from 0 to 1. Fields that end in `EveryMs` are mean intervals. */
@@ -113,50 +113,46 @@ export const noFaults: Required<Faults> = {
  *
  * @param electionMs the shortest election timeout; delays and pauses are relative to it
  */
-export function generateFaults(
-  random: Random,
-  electionMs: number,
-): Omit<Faults, keyof FileOnlyFaults> {
-  const chance = (probability: number): boolean => nextFraction(random) < probability;
+export function generateFaults(rng: Rng, electionMs: number): Omit<Faults, keyof FileOnlyFaults> {
   /**
    * A random number from 0 to 1, biased towards 0. Uses a product, because the result of a power differs between
    * JavaScript engines.
    */
-  const small = (): number => nextFraction(random) * nextFraction(random);
+  const small = (): number => rng.fraction() * rng.fraction();
   /** A random number up to `max`, biased towards 0, and exactly 0 in half of the runs. */
-  const upTo = (max: number, isOn = chance(0.5)): number =>
-    isOn ? round(max * (chance(0.2) ? 1 : small())) : 0;
+  const upTo = (max: number, isOn = rng.chance(0.5)): number =>
+    isOn ? round(max * (rng.chance(0.2) ? 1 : small())) : 0;
   /** Chooses the mean interval of a fault, from 0.3 to about 12 election timeouts, or 0 if the fault is disabled. */
-  const every = (isOn = chance(0.5)): number =>
+  const every = (isOn = rng.chance(0.5)): number =>
     isOn ? round(electionMs * (0.3 + 12 * small())) : 0;
-  const spread = nextInteger(random, 0, 3);
-  const isCrashing = chance(0.6);
-  const isSpiky = chance(0.3);
+  const spread = rng.below(3);
+  const isCrashing = rng.chance(0.6);
+  const isSpiky = rng.chance(0.3);
   return {
-    latencyMs: chance(0.5)
+    latencyMs: rng.chance(0.5)
       ? 1
-      : round(electionMs * (chance(0.1) ? 1 : 0.15 * nextFraction(random))),
+      : round(electionMs * (rng.chance(0.1) ? 1 : 0.15 * rng.fraction())),
     latencySpread: spread === 2 ? 2 : spread === 1 ? 1 : 0,
     loss: upTo(0.3),
     duplication: upTo(0.5),
-    reordering: chance(0.6) ? 1 : 0,
+    reordering: rng.chance(0.6) ? 1 : 0,
     spikes: isSpiky ? round(0.1 * small()) : 0,
-    spikeMs: isSpiky ? round(electionMs * 10 * nextFraction(random)) : 0,
+    spikeMs: isSpiky ? round(electionMs * 10 * rng.fraction()) : 0,
     partitionEveryMs: every(),
     crashEveryMs: every(isCrashing),
-    massCrash: isCrashing && chance(0.3) ? round(0.5 * nextFraction(random)) : 0,
-    downMs: isCrashing ? round(electionMs * 3 * nextFraction(random)) : 0,
-    pauseEveryMs: every(chance(0.25)),
-    pauseMs: round(electionMs * 3 * nextFraction(random)),
+    massCrash: isCrashing && rng.chance(0.3) ? round(0.5 * rng.fraction()) : 0,
+    downMs: isCrashing ? round(electionMs * 3 * rng.fraction()) : 0,
+    pauseEveryMs: every(rng.chance(0.25)),
+    pauseMs: round(electionMs * 3 * rng.fraction()),
     diskMs: upTo(electionMs / 10),
-    diskFailure: chance(0.15) ? 0.002 : 0,
+    diskFailure: rng.chance(0.15) ? 0.002 : 0,
     lostWrites: 0.8,
-    rot: chance(0.15) ? 0.2 : 0,
+    rot: rng.chance(0.15) ? 0.2 : 0,
     clockSpread: upTo(0.5),
-    membershipEveryMs: every(chance(0.35)),
-    transferEveryMs: every(chance(0.3)),
-    deferMs: upTo(10, chance(0.25)),
-    textWire: chance(0.05) ? 1 : 0,
+    membershipEveryMs: every(rng.chance(0.35)),
+    transferEveryMs: every(rng.chance(0.3)),
+    deferMs: upTo(10, rng.chance(0.25)),
+    textWire: rng.chance(0.05) ? 1 : 0,
   };
 }
 
@@ -167,25 +163,24 @@ type FileOnlyFaults = Omit<FileFaults, 'diskMs' | 'diskFailure' | 'lostWrites'>;
  * Chooses at random whether nodes use the file store, and which file faults occur. The caller passes a separate random
  * stream, so that these choices do not affect the seed's other parameters.
  */
-export function generateFileFaults(random: Random): FileOnlyFaults {
-  const chance = (probability: number): boolean => nextFraction(random) < probability;
-  const small = (): number => nextFraction(random) * nextFraction(random);
-  const segmentBytes = [0, 600, 4096, 16_384][nextInteger(random, 0, 4)] ?? 0;
+export function generateFileFaults(rng: Rng): FileOnlyFaults {
+  const small = (): number => rng.fraction() * rng.fraction();
+  const segmentBytes = [0, 600, 4096, 16_384][rng.below(4)] ?? 0;
   return {
-    files: chance(0.2) ? 1 : 0,
+    files: rng.chance(0.2) ? 1 : 0,
     segmentBytes,
-    syncFailure: chance(0.2) ? 0.002 : 0,
-    looseSectors: chance(0.5) ? round(nextFraction(random)) : 0,
-    kills: chance(0.5) ? round(nextFraction(random)) : 0,
-    diskRoomBytes: chance(0.15) ? round(2000 + 60_000 * small()) : 0,
+    syncFailure: rng.chance(0.2) ? 0.002 : 0,
+    looseSectors: rng.chance(0.5) ? round(rng.fraction()) : 0,
+    kills: rng.chance(0.5) ? round(rng.fraction()) : 0,
+    diskRoomBytes: rng.chance(0.15) ? round(2000 + 60_000 * small()) : 0,
   };
 }
 
 /** Chooses the duration and severity of network overloads. They take effect only if `capacity` is set. */
-export function generateOverloads(random: Random): Partial<Faults> {
+export function generateOverloads(rng: Rng): Partial<Faults> {
   return {
-    overloadMs: round(1000 + 6000 * nextFraction(random)),
-    overloadCapacity: Math.floor(200 * nextFraction(random) * nextFraction(random)),
+    overloadMs: round(1000 + 6000 * rng.fraction()),
+    overloadCapacity: Math.floor(200 * rng.fraction() * rng.fraction()),
   };
 }
 

@@ -7,11 +7,11 @@ import type { Body } from '../../../maelstrom/message.ts';
 import { MaelstromNode } from '../../../maelstrom/node.ts';
 import type { ServingReplica, ServingSessions } from '../../../maelstrom/observer.ts';
 import { mayArriveTwice } from '../../../maelstrom/transport/peer-packets.ts';
-import { createRandom } from '../../../raft/index.ts';
 import { checkHistory, describeResult } from '../../check/checker/index.ts';
 import { asCheckerHistory } from '../../check/workloads/checker-history.ts';
 import { LinKvWorkload, linKvProtocol, type Operation } from '../../check/workloads/lin-kv.ts';
 import { History } from '../../model/history/history.ts';
+import { Rng } from '../../model/rng.ts';
 import type { Completion } from '../../model/workload/client-operation.ts';
 import { ObservedMachine } from './observed-machine.ts';
 import { type Plan, settingsOf } from './plan.ts';
@@ -99,7 +99,7 @@ function createClients(
   let probes = 0;
   return {
     concurrency,
-    workload: new LinKvWorkload(nodes.length, concurrency, createRandom(seed + 3)),
+    workload: new LinKvWorkload(nodes.length, concurrency, new Rng(seed + 3)),
     protocol: linKvProtocol,
     history,
     probe: () => ({ f: 'write', key: 1_000_000, value: probes++ }),

@@ -8,10 +8,11 @@ import { withoutIdentitySuffix } from '../../../machine/object-identity.ts';
 import type { SessionCommand } from '../../../machine/session-command.ts';
 import { resultOverheadBytes, SessionMachine } from '../../../machine/sessions.ts';
 import { concatBytes } from '../../../machine/snapshot-parts.ts';
-import { asNodeId, createRandom, membershipOf, nextFraction } from '../../../raft/index.ts';
+import { asNodeId, membershipOf } from '../../../raft/index.ts';
 import type { Operation, Outcome, ReplicaMessage } from '../../../replica/index.ts';
 import { isSameValue } from '../../check/invariants/same-value.ts';
 import type { AnyBody, NetworkMessage } from '../../model/network/maelstrom-network.ts';
+import { Rng } from '../../model/rng.ts';
 import type {
   NumberedCommand,
   NumberedOperation,
@@ -37,7 +38,7 @@ export interface MachineSystemOptions<Command, Query, Result, Snapshot>
    * Returns a client's next operation. `random` returns numbers from 0 to 1; any other source of randomness makes runs
    * irreproducible.
    */
-  readonly nextOperation: (random: () => number, client: number) => Operation<Command, Query>;
+  readonly nextOperation: (rng: () => number, client: number) => Operation<Command, Query>;
   /** The size of a command in bytes. Default: 100. */
   readonly sizeOf?: (command: Command) => number;
 }
@@ -155,14 +156,14 @@ function createClients<C, Q, R, S>(
   plan: Plan,
 ): Clients<NumberedOperation<C, Q>, OperationCompletion<R>, MachineBody<C, Q, R>> {
   const { seed, nodes, clientsPerNode } = plan;
-  const random = createRandom(seed + 3);
+  const rng = new Rng(seed + 3);
   const resultWeight = resultBytes + resultOverheadBytes;
   const limits = { ...plan, resultWeight };
   const createMachine = (): IsolatedMachine<C, Q, R, S> => new IsolatedMachine(options);
   const record = new OperationRecord<C, Q, R>(createMachine, limits);
   let count = 0;
   const next = (client: number): NumberedOperation<C, Q> => {
-    const drawn = options.nextOperation(() => nextFraction(random), client);
+    const drawn = options.nextOperation(() => rng.fraction(), client);
     // The workload may reuse its objects.
     const operation: Operation<C, Q> =
       drawn.kind === 'query'

@@ -3,17 +3,10 @@
 import { interned } from '../../../common/interned.ts';
 import { checkOptionalOptions, inferOptionKinds } from '../../../common/options.ts';
 import { defaultSessionLimits, type SessionLimits } from '../../../machine/sessions.ts';
-import {
-  createRandom,
-  defaultSettings,
-  nextFraction,
-  nextInteger,
-  type Random,
-  type Settings,
-  settingsForSize,
-} from '../../../raft/index.ts';
+import { defaultSettings, type Settings, settingsForSize } from '../../../raft/index.ts';
 import { clusterScale, smallClusterSize } from '../../../raft/settings.ts';
 import type { Latency } from '../../model/network/latency.ts';
+import { Rng } from '../../model/rng.ts';
 import { type Faults, generateFaults, generateFileFaults, generateOverloads } from './faults.ts';
 
 /**
@@ -102,19 +95,18 @@ export function drawPlan(seed: number, changes: PlanChanges = {}): Plan {
   if (typeof seed !== 'number')
     throw new TypeError('drawPlan(seed, changes): seed must be a number');
   if (Object.keys(changes).length > 0) checkChanges(changes, drawPlan(seed));
-  const random = createRandom(Math.imul(seed, 0x9e3779b1) ^ 0x5bd1e995);
-  const chance = (probability: number): boolean => nextFraction(random) < probability;
-  const fewNodes = chance(0.35) ? 5 : chance(0.75) ? 3 : nextInteger(random, 1, 8);
+  const rng = new Rng(Math.imul(seed, 0x9e3779b1) ^ 0x5bd1e995);
+  const fewNodes = rng.chance(0.35) ? 5 : rng.chance(0.75) ? 3 : rng.integer(1, 8);
   const { size, overloads } = generateSizeAndOverloads(seed, changes.nodes);
   const nodes = size ?? fewNodes;
-  const isCoarse = chance(0.5);
-  const settings = generateSettings(random, isCoarse);
+  const isCoarse = rng.chance(0.5);
+  const settings = generateSettings(rng, isCoarse);
   const tickMs = isCoarse ? 30 : 10;
-  const faults = generateFaults(random, settings.electionTimeoutTicks.min * tickMs);
-  const randomTimeoutMs = chance(0.7) ? 950 : nextInteger(random, 50, 3000);
-  const wantsLeases = chance(0.2);
+  const faults = generateFaults(rng, settings.electionTimeoutTicks.min * tickMs);
+  const randomTimeoutMs = rng.chance(0.7) ? 950 : rng.integer(50, 3000);
+  const wantsLeases = rng.chance(0.2);
   const { settings: settingOverrides, faults: faultOverrides, ...overrides } = changes;
-  const fileFaults = generateFileFaults(createRandom(Math.imul(seed, 0x9e3779b1) ^ 0x1b873593));
+  const fileFaults = generateFileFaults(new Rng(Math.imul(seed, 0x9e3779b1) ^ 0x1b873593));
   const sizedSettings = scaleSettings(settings, nodes);
   const stall = generateStall(seed, {
     nodes,
@@ -124,7 +116,7 @@ export function drawPlan(seed: number, changes: PlanChanges = {}): Plan {
     faults: { ...overloads, ...faultOverrides },
   });
   const allFaults = Object.assign(faults, fileFaults, overloads, stall, faultOverrides);
-  const limits = generateLimits(createRandom(Math.imul(seed, 0x9e3779b1) ^ 0x2545f491), nodes);
+  const limits = generateLimits(new Rng(Math.imul(seed, 0x9e3779b1) ^ 0x2545f491), nodes);
   const leaseReads = wantsLeases && mayTrustClocks(allFaults);
   // The request timeout must allow for the processing delay `deferMs`, which still applies during recovery. In that
   // phase, all nodes receive a request at once, so a request may have to wait for one entry per node.
@@ -137,14 +129,14 @@ export function drawPlan(seed: number, changes: PlanChanges = {}): Plan {
   return {
     seed,
     nodes,
-    clientsPerNode: chance(0.7) ? 2 : nextInteger(random, 1, 4),
-    rate: Math.ceil((chance(0.6) ? 100 : nextInteger(random, 5, 300)) / clusterScale(nodes)),
+    clientsPerNode: rng.chance(0.7) ? 2 : rng.integer(1, 4),
+    rate: Math.ceil((rng.chance(0.6) ? 100 : rng.integer(5, 300)) / clusterScale(nodes)),
     faultyMs: 7000,
     tickMs,
     requestTimeoutMs,
     // Some clients give up before the reply comes.
-    clientTimeoutMs: chance(0.8) ? requestTimeoutMs + 100 : shortClientTimeoutMs,
-    relaying: chance(0.5) ? 1 : 0,
+    clientTimeoutMs: rng.chance(0.8) ? requestTimeoutMs + 100 : shortClientTimeoutMs,
+    relaying: rng.chance(0.5) ? 1 : 0,
     ...limits.plan,
     ...(!canEveryNodeStayLeader(sizedSettings, allFaults) && { preferredNodes: 0 }),
     ...overrides,
@@ -166,17 +158,17 @@ function generateSizeAndOverloads(
   seed: number,
   requestedNodes: number | undefined,
 ): { readonly size: number | null; readonly overloads: Partial<Faults> } {
-  const random = createRandom(Math.imul(seed, 0x9e3779b1) ^ 0x61000be2);
-  const sample = nextFraction(random);
+  const rng = new Rng(Math.imul(seed, 0x9e3779b1) ^ 0x61000be2);
+  const sample = rng.fraction();
   // Clamping gives about a third of the large clusters exactly `maxNodes` nodes.
-  const randomSize = Math.min(maxNodes, nextInteger(random, smallClusterSize + 1, maxNodes + 8));
+  const randomSize = Math.min(maxNodes, rng.integer(smallClusterSize + 1, maxNodes + 8));
   const size = requestedNodes ?? (sample < largeShare ? randomSize : 0);
   const isLarge = size > smallClusterSize;
-  const overloads = generateOverloads(random);
+  const overloads = generateOverloads(rng);
   // Large clusters get the full throughput of Maelstrom's network, because replicating one entry without batching takes
   // 48 messages in a 25-node cluster.
   if (isLarge) return { size, overloads: { ...overloads, capacity: 4000 } };
-  const capacity = sample < limitedShare ? 100 * nextInteger(random, 20, 41) : 0;
+  const capacity = sample < limitedShare ? 100 * rng.integer(20, 41) : 0;
   return { size: null, overloads: { ...overloads, capacity } };
 }
 
@@ -190,11 +182,11 @@ function generateStall(
 ): Partial<Faults> {
   const { nodes, tickMs, settings, faults } = plan;
   if (!faults.capacity) return { stallMs: 0, capacityAfterStall: 0 };
-  const random = createRandom(Math.imul(seed, 0x9e3779b1) ^ 0x3c6ef372);
+  const rng = new Rng(Math.imul(seed, 0x9e3779b1) ^ 0x3c6ef372);
   const heartbeats = (2000 * (nodes - 1)) / (settings.heartbeatTicks * tickMs);
   return {
-    stallMs: 1000 * nextInteger(random, 2, 13),
-    capacityAfterStall: Math.ceil(1.5 * (1 + nextFraction(random)) * heartbeats),
+    stallMs: 1000 * rng.integer(2, 13),
+    capacityAfterStall: Math.ceil(1.5 * (1 + rng.fraction()) * heartbeats),
   };
 }
 
@@ -215,24 +207,23 @@ function scaleSettings(settings: Settings, nodes: number): Settings {
  * sessions, the size of their result cache, and the log bytes between snapshots.
  */
 function generateLimits(
-  random: Random,
+  rng: Rng,
   nodes: number,
 ): {
   readonly plan: SessionLimits & Pick<Plan, 'preferredNodes'>;
   readonly settings: Partial<Settings>;
 } {
-  const chance = (probability: number): boolean => nextFraction(random) < probability;
-  const upTo = (max: number): number => nextInteger(random, 1, max + 1);
+  const upTo = (max: number): number => rng.integer(1, max + 1);
   const { maxSessions, maxResults, maxResultBytes } = defaultSessionLimits;
   return {
     plan: {
       // With fewer sessions than nodes, the nodes would evict each other's sessions for ever.
-      maxSessions: chance(0.3) ? nodes + upTo(nodes) : maxSessions,
-      maxResults: chance(0.2) ? upTo(20) : maxResults,
-      maxResultBytes: chance(0.2) ? upTo(5000) : maxResultBytes,
-      preferredNodes: chance(0.3) ? upTo(nodes) : 0,
+      maxSessions: rng.chance(0.3) ? nodes + upTo(nodes) : maxSessions,
+      maxResults: rng.chance(0.2) ? upTo(20) : maxResults,
+      maxResultBytes: rng.chance(0.2) ? upTo(5000) : maxResultBytes,
+      preferredNodes: rng.chance(0.3) ? upTo(nodes) : 0,
     },
-    settings: chance(0.3) ? { snapshotBytes: upTo(3000) } : {},
+    settings: rng.chance(0.3) ? { snapshotBytes: upTo(3000) } : {},
   };
 }
 
@@ -253,37 +244,36 @@ function canEveryNodeStayLeader(settings: Settings, { clockSpread }: Faults): bo
 }
 
 /** Chooses random Raft settings that favour edge cases, such as single-entry batches and tiny snapshot chunks. */
-function generateSettings(random: Random, isCoarse: boolean): Settings {
-  const chance = (probability: number): boolean => nextFraction(random) < probability;
-  const oneOf = (...values: readonly number[]): number =>
-    values[nextInteger(random, 0, values.length)] ?? 0;
+function generateSettings(rng: Rng, isCoarse: boolean): Settings {
   const timeouts = isCoarse
     ? {
-        electionTimeoutTicks: { min: 10, max: oneOf(20, 40, 130) },
-        heartbeatTicks: oneOf(1, 2, 4),
-        quietTicks: oneOf(0, 10, 10, 30),
+        electionTimeoutTicks: { min: 10, max: rng.pick([20, 40, 130]) },
+        heartbeatTicks: rng.pick([1, 2, 4]),
+        quietTicks: rng.pick([0, 10, 10, 30]),
       }
     : {
-        electionTimeoutTicks: { min: oneOf(15, 30), max: oneOf(60, 100, 400) },
-        heartbeatTicks: oneOf(5, 10),
-        quietTicks: oneOf(0, 15, 15, 30),
+        electionTimeoutTicks: { min: rng.pick([15, 30]), max: rng.pick([60, 100, 400]) },
+        heartbeatTicks: rng.pick([5, 10]),
+        quietTicks: rng.pick([0, 15, 15, 30]),
       };
-  const isCompacting = chance(0.5);
+  const isCompacting = rng.chance(0.5);
   return {
     ...defaultSettings,
     ...timeouts,
-    maxAppendEntries: chance(0.3) ? oneOf(1, 2, 5) : defaultSettings.maxAppendEntries,
-    maxAppendBytes: chance(0.2) ? oneOf(1, 100, 500) : defaultSettings.maxAppendBytes,
-    maxInflightAppends: chance(0.3) ? oneOf(1, 2, 4) : defaultSettings.maxInflightAppends,
-    maxInflightBytes: chance(0.2) ? oneOf(1, 200) : defaultSettings.maxInflightBytes,
-    maxUncommittedEntries: chance(0.1) ? oneOf(1, 3, 10) : defaultSettings.maxUncommittedEntries,
-    maxPendingReads: chance(0.1) ? oneOf(1, 3) : defaultSettings.maxPendingReads,
-    snapshotEntries: isCompacting ? oneOf(1, 6, 6, 20, 100) : defaultSettings.snapshotEntries,
-    trailingEntries: isCompacting ? oneOf(0, 0, 2, 10) : defaultSettings.trailingEntries,
+    maxAppendEntries: rng.chance(0.3) ? rng.pick([1, 2, 5]) : defaultSettings.maxAppendEntries,
+    maxAppendBytes: rng.chance(0.2) ? rng.pick([1, 100, 500]) : defaultSettings.maxAppendBytes,
+    maxInflightAppends: rng.chance(0.3) ? rng.pick([1, 2, 4]) : defaultSettings.maxInflightAppends,
+    maxInflightBytes: rng.chance(0.2) ? rng.pick([1, 200]) : defaultSettings.maxInflightBytes,
+    maxUncommittedEntries: rng.chance(0.1)
+      ? rng.pick([1, 3, 10])
+      : defaultSettings.maxUncommittedEntries,
+    maxPendingReads: rng.chance(0.1) ? rng.pick([1, 3]) : defaultSettings.maxPendingReads,
+    snapshotEntries: isCompacting ? rng.pick([1, 6, 6, 20, 100]) : defaultSettings.snapshotEntries,
+    trailingEntries: isCompacting ? rng.pick([0, 0, 2, 10]) : defaultSettings.trailingEntries,
     maxSnapshotChunkBytes: isCompacting
-      ? oneOf(10, 40, 200, 1_000_000)
+      ? rng.pick([10, 40, 200, 1_000_000])
       : defaultSettings.maxSnapshotChunkBytes,
-    maxCatchUpRounds: chance(0.3) ? 1 : defaultSettings.maxCatchUpRounds,
+    maxCatchUpRounds: rng.chance(0.3) ? 1 : defaultSettings.maxCatchUpRounds,
   };
 }
 

@@ -7,10 +7,11 @@ import { isError } from '../../../common/realm.ts';
 import { FileStore } from '../../../persistence/file-store.ts';
 import type { SnapshotPart, StoredState, StoreWrite } from '../../../persistence/log-store.ts';
 import type { FileStoreOptions } from '../../../persistence/open-store.ts';
-import { nextFraction, type Random, type SnapshotMeta } from '../../../raft/index.ts';
+import type { SnapshotMeta } from '../../../raft/index.ts';
 import type { Clock } from '../../../replica/index.ts';
 import { mountDisk } from '../../model/disk/mounted-disk.ts';
 import { SimulatedDisk } from '../../model/disk/simulated-disk.ts';
+import type { Rng } from '../../model/rng.ts';
 import { LogStoreModel } from './log-store-model.ts';
 import type { FileFaults, NodeLogStore } from './node-log-store.ts';
 import { type DiskObserver, writeFailure } from './simulated-log-store.ts';
@@ -25,7 +26,7 @@ type Done = (failure: Error | null) => void;
 export interface SimulatedFileStoreOptions<Command> {
   readonly node: string;
   readonly clock: Clock;
-  readonly random: Random;
+  readonly rng: Rng;
   readonly observer: DiskObserver<Command>;
   readonly format: FileStoreOptions<Command>['format'];
   readonly faults: FileFaults;
@@ -48,10 +49,10 @@ export class SimulatedFileStore<Command> implements NodeLogStore<Command> {
   #isLost = false;
 
   constructor(options: SimulatedFileStoreOptions<Command>) {
-    const { clock, random, faults, onTurn } = options;
+    const { clock, rng, faults, onTurn } = options;
     this.#options = options;
     this.#faults = faults;
-    this.#disk = new SimulatedDisk({ clock, random, faults, onOperationDone: onTurn });
+    this.#disk = new SimulatedDisk({ clock, rng, faults, onOperationDone: onTurn });
   }
 
   setFaults(faults: FileFaults): void {
@@ -165,7 +166,7 @@ export class SimulatedFileStore<Command> implements NodeLogStore<Command> {
   crash(): void {
     this.#store = null;
     const { kills } = this.#faults;
-    if (kills > 0 && nextFraction(this.#options.random) < kills) this.#disk.kill();
+    if (kills > 0 && this.#options.rng.chance(kills)) this.#disk.kill();
     else this.#disk.crash();
   }
 

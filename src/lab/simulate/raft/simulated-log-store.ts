@@ -13,8 +13,9 @@ import type {
 } from '../../../persistence/log-store.ts';
 import { MemoryStore } from '../../../persistence/memory.ts';
 import { partsOf } from '../../../persistence/stored-contents.ts';
-import { nextFraction, nextInteger, type Random, type SnapshotMeta } from '../../../raft/index.ts';
+import type { SnapshotMeta } from '../../../raft/index.ts';
 import type { Clock } from '../../../replica/index.ts';
+import type { Rng } from '../../model/rng.ts';
 
 /** The faults of a disk. Times are virtual, and probabilities are from 0 to 1. */
 export interface DiskFaults {
@@ -43,7 +44,7 @@ interface PendingWrite<Command> {
 
 export class SimulatedLogStore<Command> implements LogStore<Command> {
   readonly #clock: Clock;
-  readonly #random: Random;
+  readonly #rng: Rng;
   readonly #observer: DiskObserver<Command>;
   readonly #medium = new MemoryStore<Command>();
   #faults: DiskFaults;
@@ -54,9 +55,9 @@ export class SimulatedLogStore<Command> implements LogStore<Command> {
   /** Incremented at each crash, so that operations of earlier incarnations are dropped. */
   #incarnation = 0;
 
-  constructor(clock: Clock, random: Random, faults: DiskFaults, observer: DiskObserver<Command>) {
+  constructor(clock: Clock, rng: Rng, faults: DiskFaults, observer: DiskObserver<Command>) {
     this.#clock = clock;
-    this.#random = random;
+    this.#rng = rng;
     this.#faults = faults;
     this.#observer = observer;
   }
@@ -74,7 +75,7 @@ export class SimulatedLogStore<Command> implements LogStore<Command> {
 
   write(write: StoreWrite<Command>, done: (failure: Error | null) => void): void {
     const { diskMs, diskFailure } = this.#faults;
-    if (diskFailure > 0 && nextFraction(this.#random) < diskFailure) this.#hasFailed = true;
+    if (diskFailure > 0 && this.#rng.chance(diskFailure)) this.#hasFailed = true;
     if (diskMs === 0 && this.#pending.length === 0 && !this.#hasFailed) {
       this.#commit(write);
       return done(null);
@@ -115,7 +116,7 @@ export class SimulatedLogStore<Command> implements LogStore<Command> {
   saveSnapshot(meta: SnapshotMeta, data: Uint8Array, done: (failure: Error | null) => void): void {
     this.#observer.onSnapshot(meta.index, data.length);
     this.#soon(() => {
-      if (nextFraction(this.#random) < this.#faults.diskFailure) {
+      if (this.#rng.chance(this.#faults.diskFailure)) {
         return done(new Error('the disk is full'));
       }
       this.#medium.saveSnapshot(meta, data, () => {});
@@ -155,8 +156,8 @@ export class SimulatedLogStore<Command> implements LogStore<Command> {
     this.#incarnation++;
     this.#isSyncing = false;
     const unsynced = this.#pending.splice(0).flatMap(({ write }) => partsOf(write));
-    if (unsynced.length === 0 || nextFraction(this.#random) < this.#faults.lostWrites) return;
-    const survivingCount = nextInteger(this.#random, 0, unsynced.length + 1);
+    if (unsynced.length === 0 || this.#rng.chance(this.#faults.lostWrites)) return;
+    const survivingCount = this.#rng.below(unsynced.length + 1);
     for (const part of unsynced.slice(0, survivingCount)) this.#commit(part);
   }
 
@@ -167,7 +168,7 @@ export class SimulatedLogStore<Command> implements LogStore<Command> {
 
   #later(action: () => void): void {
     const incarnation = this.#incarnation;
-    this.#clock.after(2 * this.#faults.diskMs * nextFraction(this.#random), () => {
+    this.#clock.after(this.#rng.around(this.#faults.diskMs), () => {
       if (incarnation === this.#incarnation) action();
     });
   }

@@ -242,7 +242,7 @@ interface CreateNodeStoreOptions<Command> extends SimulatedFileStoreOptions<Comm
 export function createNodeStore<Command>(
   options: CreateNodeStoreOptions<Command>,
 ): NodeLogStore<Command> {
-  const { clock, random, faults, observer } = options;
+  const { clock, rng, faults, observer } = options;
   if (faults.files === 1) return new SimulatedFileStore(options);
-  return new SimulatedLogStore(clock, random, faults, observer);
+  return new SimulatedLogStore(clock, rng, faults, observer);
 }

@@ -4,7 +4,6 @@
  * elected, every node serves its clients, every request ends, and all state machines are equal.
  */
 
-import { createRandom } from '../../../raft/index.ts';
 import type { Observer } from '../../../replica/index.ts';
 import { ClusterInvariants, type OnViolation } from '../../check/invariants/cluster-invariants.ts';
 import { SpecificationChecker } from '../../check/invariants/specification-checker.ts';
@@ -13,6 +12,7 @@ import {
   MaelstromNetwork,
   type NetworkMessage,
 } from '../../model/network/maelstrom-network.ts';
+import { Rng } from '../../model/rng.ts';
 import { settled, VirtualClock } from '../../model/time/virtual-clock.ts';
 import { Load } from '../../model/workload/load.ts';
 import type { CompletionBase } from '../../model/workload/workload.ts';
@@ -98,7 +98,7 @@ export class Simulation<Command, Operation, Completion extends CompletionBase, B
       : null;
     this.#network = new MaelstromNetwork({
       clock: this.#clock,
-      random: createRandom(plan.seed + 1),
+      rng: new Rng(plan.seed + 1),
       latency: latencyOf(plan),
       onEvent: (kind, envelope) => this.#trace?.message(kind, envelope),
       mayDuplicate: (body) => system.mayDuplicate(body),
@@ -108,7 +108,7 @@ export class Simulation<Command, Operation, Completion extends CompletionBase, B
     this.#clients = system.createClients(plan, names);
     this.#injector = new FaultInjector({
       clock: this.#clock,
-      random: createRandom(plan.seed + 4),
+      rng: new Rng(plan.seed + 4),
       faults: plan.faults,
       network: this.#network,
       nodes: this.#nodes,
@@ -127,7 +127,7 @@ export class Simulation<Command, Operation, Completion extends CompletionBase, B
     const store = createNodeStore<Command>({
       node: name,
       clock: this.#clock,
-      random: createRandom(seed + 100 + position),
+      rng: new Rng(seed + 100 + position),
       faults,
       format: this.#system.commandFormat,
       observer: {
@@ -189,7 +189,7 @@ export class Simulation<Command, Operation, Completion extends CompletionBase, B
     return new Load({
       clock: this.#clientClock,
       network: this.#network,
-      random: createRandom(seed + 2),
+      rng: new Rng(seed + 2),
       nodes: names,
       concurrency,
       rate,

@@ -8,10 +8,10 @@ import { test } from 'node:test';
 import { kafka } from '../../../../src/lab/check/workloads/kafka.ts';
 import { defaultWorkloadOptions } from '../../../../src/lab/check/workloads/workload-definition.ts';
 import type { ClientEvent } from '../../../../src/lab/model/history/history.ts';
+import { Rng } from '../../../../src/lab/model/rng.ts';
 import type { ClientOperation } from '../../../../src/lab/model/workload/client-operation.ts';
 import type { Json } from '../../../../src/machine/json.ts';
 import type { Body } from '../../../../src/maelstrom/message.ts';
-import { createRandom } from '../../../../src/raft/index.ts';
 
 type Offsets = { readonly [key: string]: number };
 
@@ -84,7 +84,7 @@ function nodeOf(behaviour: NodeBehaviour): (request: Body) => Body {
 /** Records the history of six clients that send requests sequentially, followed by the final polls. */
 function historyOf(handle: (request: Body) => Body): ClientEvent[] {
   const options = { ...defaultWorkloadOptions, keyCount: 4 };
-  const setup = { nodes: ['n0'], concurrency: 6, random: createRandom(5), options };
+  const setup = { nodes: ['n0'], concurrency: 6, rng: new Rng(5), options };
   const load = kafka.create(setup);
   const events: ClientEvent[] = [];
   const runOperation = (client: number, operation: ClientOperation): void => {

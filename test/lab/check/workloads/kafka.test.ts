@@ -4,16 +4,16 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { kafka } from '../../../../src/lab/check/workloads/kafka.ts';
 import { defaultWorkloadOptions } from '../../../../src/lab/check/workloads/workload-definition.ts';
+import { Rng } from '../../../../src/lab/model/rng.ts';
 import type { ClientOperation } from '../../../../src/lab/model/workload/client-operation.ts';
 import { MalformedReply } from '../../../../src/lab/model/workload/workload.ts';
 import type { Json } from '../../../../src/machine/json.ts';
 import type { Body } from '../../../../src/maelstrom/message.ts';
-import { createRandom } from '../../../../src/raft/index.ts';
 
 const setup = {
   nodes: ['n0', 'n1'],
   concurrency: 4,
-  random: createRandom(3),
+  rng: new Rng(3),
   options: { ...defaultWorkloadOptions, keyCount: 3 },
 };
 

@@ -5,8 +5,8 @@ import {
   linKvProtocol,
   type Operation,
 } from '../../../../src/lab/check/workloads/lin-kv.ts';
+import { Rng } from '../../../../src/lab/model/rng.ts';
 import { MalformedReply } from '../../../../src/lab/model/workload/workload.ts';
-import { createRandom } from '../../../../src/raft/index.ts';
 
 const { toRequest, toCompletion } = linKvProtocol;
 
@@ -20,7 +20,7 @@ test('with n nodes, lin-kv splits the clients into groups of n readers and n wri
     [3, 12],
     [5, 20],
   ] as const) {
-    const workload = new LinKvWorkload(nodes, concurrency, createRandom(1));
+    const workload = new LinKvWorkload(nodes, concurrency, new Rng(1));
     for (let client = 0; client < concurrency; client++) {
       const isReader = client % (2 * nodes) < nodes;
       for (let i = 0; i < 20; i++) {
@@ -31,13 +31,13 @@ test('with n nodes, lin-kv splits the clients into groups of n readers and n wri
 });
 
 test('each lin-kv group uses its own key', () => {
-  const workload = new LinKvWorkload(3, 12, createRandom(1));
+  const workload = new LinKvWorkload(3, 12, new Rng(1));
   const keys = Array.from({ length: 12 }, (_, client) => workload.next(client).key);
   assert.deepEqual(keys, [0, 0, 0, 0, 0, 0, 1, 1, 1, 1, 1, 1]);
 });
 
 test('a lin-kv group moves to a new key after enough indeterminate operations', () => {
-  const workload = new LinKvWorkload(3, 12, createRandom(1));
+  const workload = new LinKvWorkload(3, 12, new Rng(1));
   for (let crashes = 0; crashes < 14; crashes++) {
     assert.equal(workload.next(2).key, 0);
     workload.replaceProcess(crashes % 6);
@@ -49,7 +49,7 @@ test('a lin-kv group moves to a new key after enough indeterminate operations', 
 });
 
 test('lin-kv writers send two compare-and-sets per write, with values from 0 to 4', () => {
-  const workload = new LinKvWorkload(1, 2, createRandom(1));
+  const workload = new LinKvWorkload(1, 2, new Rng(1));
   const operations = Array.from({ length: 6000 }, () => workload.next(1));
   const writes = operations.filter(({ f }) => f === 'write');
   assert.ok(Math.abs(writes.length / operations.length - 1 / 3) < 0.03);

@@ -9,10 +9,10 @@ import {
   type WorkloadDefinition,
   type WorkloadSetup,
 } from '../../../../src/lab/check/workloads/workload-definition.ts';
+import { Rng } from '../../../../src/lab/model/rng.ts';
 import { MalformedReply } from '../../../../src/lab/model/workload/workload.ts';
 import type { Json } from '../../../../src/machine/json.ts';
 import type { Body } from '../../../../src/maelstrom/message.ts';
-import { createRandom } from '../../../../src/raft/index.ts';
 
 const operationOf = (f: string, value: Json = null): ClientOperation => ({ f, key: null, value });
 
@@ -162,7 +162,7 @@ function workload(name: string): WorkloadDefinition {
 const setup = (): WorkloadSetup => ({
   nodes: ['n0', 'n1', 'n2'],
   concurrency: 4,
-  random: createRandom(1),
+  rng: new Rng(1),
   options: defaultWorkloadOptions,
 });
 

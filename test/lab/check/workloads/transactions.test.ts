@@ -10,9 +10,9 @@ import {
   type WorkloadOptions,
 } from '../../../../src/lab/check/workloads/workload-definition.ts';
 import type { ClientEvent } from '../../../../src/lab/model/history/history.ts';
+import { Rng } from '../../../../src/lab/model/rng.ts';
 import { MalformedReply } from '../../../../src/lab/model/workload/workload.ts';
 import type { Json } from '../../../../src/machine/json.ts';
-import { createRandom } from '../../../../src/raft/index.ts';
 
 type Step = readonly [verb: string, key: number, value: number | null];
 
@@ -24,7 +24,7 @@ function generateTransactions(
   const load = workload.create({
     nodes: ['n0', 'n1', 'n2'],
     concurrency: 3,
-    random: createRandom(7),
+    rng: new Rng(7),
     options: { ...defaultWorkloadOptions, ...options },
   });
   return Array.from({ length: count }, (_, it) => load.next(it % 3).value as readonly Step[]);

@@ -8,9 +8,9 @@ import {
   type SimulatedDiskFaults,
 } from '../../../../src/lab/model/disk/simulated-disk.ts';
 import { nothingSurvives, type Survival } from '../../../../src/lab/model/disk/survival.ts';
+import { Rng } from '../../../../src/lab/model/rng.ts';
 import { settled, VirtualClock } from '../../../../src/lab/model/time/virtual-clock.ts';
 import type { Disk, DiskFile } from '../../../../src/persistence/disk/disk.ts';
-import { createRandom, nextFraction, nextInteger } from '../../../../src/raft/index.ts';
 import { allSurvives } from './all-survives.ts';
 
 const noFaults: SimulatedDiskFaults = {
@@ -23,8 +23,8 @@ const noFaults: SimulatedDiskFaults = {
 
 function create(faults: Partial<SimulatedDiskFaults> = {}, seed = 1) {
   const clock = new VirtualClock();
-  const random = createRandom(seed);
-  const disk = new SimulatedDisk({ clock, random, faults: { ...noFaults, ...faults } });
+  const rng = new Rng(seed);
+  const disk = new SimulatedDisk({ clock, rng, faults: { ...noFaults, ...faults } });
   return { clock, disk };
 }
 
@@ -252,7 +252,7 @@ test('simulated bit rot flips exactly one bit, in a file that the filter accepts
 
 test('persisted data survives any crash of the simulated disk', async () => {
   for (let seed = 1; seed <= 300; seed++) {
-    const random = createRandom(seed);
+    const rng = new Rng(seed);
     const { disk, clock } = create({ diskMs: seed % 2, looseSectors: 0.5, lostWrites: 0.3 }, seed);
     const mounted = mountDisk(disk);
     const opening = mounted.open('log');
@@ -262,15 +262,15 @@ test('persisted data survives any crash of the simulated disk', async () => {
     const file = await opening;
     const known = new Uint8Array(3000);
     let uncertain = [0, 0];
-    for (let left = nextInteger(random, 1, 8); left > 0; left--) {
-      const data = new Uint8Array(nextInteger(random, 1, 1200)).fill(nextInteger(random, 1, 256));
-      const position = nextInteger(random, 0, known.length - data.length);
+    for (let left = rng.integer(1, 8); left > 0; left--) {
+      const data = new Uint8Array(rng.integer(1, 1200)).fill(rng.integer(1, 256));
+      const position = rng.below(known.length - data.length);
       uncertain = [position, position + data.length];
       file.persist(data, position, () => {
         known.set(data, position);
         uncertain = [0, 0];
       });
-      if (left === 1 && nextFraction(random) < 0.7) break;
+      if (left === 1 && rng.chance(0.7)) break;
       await clock.advance(4);
     }
     disk.crash();

@@ -10,9 +10,9 @@ import {
   startNemesis,
 } from '../../../../src/lab/model/faults/nemesis.ts';
 import { randomTarget } from '../../../../src/lab/model/faults/targets.ts';
+import { Rng } from '../../../../src/lab/model/rng.ts';
 import { VirtualClock } from '../../../../src/lab/model/time/virtual-clock.ts';
 import { ActiveFaults } from '../../../../src/lab/run/harness/active-faults.ts';
-import { createRandom } from '../../../../src/raft/index.ts';
 
 const names = (count: number) => Array.from({ length: count }, (_, position) => `n${position}`);
 
@@ -60,7 +60,7 @@ async function run(kinds: readonly FaultKind[], durationMs = 500_000, nodeCount 
   const stop = startNemesis({
     clock,
     kinds,
-    randomOf: (kind) => createRandom(30 + faultKinds.indexOf(kind)),
+    rngOf: (kind) => new Rng(30 + faultKinds.indexOf(kind)),
     network: { partition: () => {}, heal: () => {} },
     processes,
     nodes: names(nodeCount),
@@ -141,7 +141,7 @@ test('in any cluster size, a fault hits at least one node, and the "majority" ta
     [7, 3, 4],
   ] as const) {
     for (let seed = 0; seed < 50; seed++) {
-      const { target, nodes } = randomTarget(names(size), createRandom(seed));
+      const { target, nodes } = randomTarget(names(size), new Rng(seed));
       assert.equal(nodes.length, { one: 1, minority, majority, all: size }[target]);
       assert.deepEqual(nodes, [...nodes].sort(), 'targets are listed in cluster order');
     }

@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import { describeGrudge } from '../../../../src/lab/model/faults/nemesis.ts';
 import { randomPartition } from '../../../../src/lab/model/faults/partitions.ts';
 import type { Grudge } from '../../../../src/lab/model/network/maelstrom-network.ts';
-import { createRandom } from '../../../../src/raft/index.ts';
+import { Rng } from '../../../../src/lab/model/rng.ts';
 
 const names = (count: number) => Array.from({ length: count }, (_, position) => `n${position}`);
 
@@ -30,7 +30,7 @@ test('partition shapes split clusters of three to nine nodes into groups of the 
     const nodes = names(size);
     for (let seed = 0; seed < 20; seed++) {
       const partitionFor = (shape: Parameters<typeof randomPartition>[0]) =>
-        groupSizes(randomPartition(shape, nodes, createRandom(seed)), nodes);
+        groupSizes(randomPartition(shape, nodes, new Rng(seed)), nodes);
       assert.deepEqual(partitionFor('one'), one);
       assert.deepEqual(partitionFor('majority'), majority);
       assert.deepEqual(partitionFor('minority-third'), minorityThird);
@@ -43,7 +43,7 @@ test('in a majorities-ring partition, each node receives messages from a differe
     const nodes = names(size);
     for (let seed = 0; seed < 20; seed++) {
       const views = reachableSenders(
-        randomPartition('majorities-ring', nodes, createRandom(seed)),
+        randomPartition('majorities-ring', nodes, new Rng(seed)),
         nodes,
       );
       for (const view of views) assert.ok(view.length > size / 2, `${size}: ${view}`);
@@ -58,7 +58,7 @@ test('in a majorities-ring partition, each node receives messages from a differe
 test('a three-node ring partition has only one-way links, but stays connected', () => {
   const nodes = names(3);
   for (let seed = 0; seed < 20; seed++) {
-    const grudge = randomPartition('majorities-ring', nodes, createRandom(seed));
+    const grudge = randomPartition('majorities-ring', nodes, new Rng(seed));
     const hears = (node: string, other: string) => !grudge.get(node)?.has(other);
     for (const [a, b] of [
       ['n0', 'n1'],
@@ -73,7 +73,7 @@ test('a three-node ring partition has only one-way links, but stays connected', 
 test('the partitioned nodes differ between seeds, and repeat for the same seed', () => {
   const nodes = names(5);
   const partitionFor = (seed: number) =>
-    describeGrudge(randomPartition('one', nodes, createRandom(seed)), nodes);
+    describeGrudge(randomPartition('one', nodes, new Rng(seed)), nodes);
   const distinct = new Set(Array.from({ length: 50 }, (_, seed) => partitionFor(seed)));
   assert.equal(distinct.size, 5);
   assert.equal(partitionFor(7), partitionFor(7));

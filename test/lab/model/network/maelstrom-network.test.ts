@@ -5,8 +5,8 @@ import {
   MaelstromNetwork,
   type NetworkEvent,
 } from '../../../../src/lab/model/network/maelstrom-network.ts';
+import { Rng } from '../../../../src/lab/model/rng.ts';
 import { VirtualClock } from '../../../../src/lab/model/time/virtual-clock.ts';
-import { createRandom } from '../../../../src/raft/index.ts';
 
 interface Delivery {
   readonly to: string;
@@ -20,7 +20,7 @@ function start(latency: Latency = { meanMs: 10, distribution: 'constant' }) {
   const deliveries: Delivery[] = [];
   const network = new MaelstromNetwork({
     clock,
-    random: createRandom(1),
+    rng: new Rng(1),
     latency,
     onEvent: (event) => events.push(event),
   });
@@ -116,9 +116,9 @@ test('sending a message with an unknown sender or receiver throws', () => {
 });
 
 test('latencies have the configured mean and distribution', () => {
-  const random = createRandom(5);
+  const rng = new Rng(5);
   const sample = (latency: Latency) =>
-    Array.from({ length: 20_000 }, () => randomLatencyMs(latency, random));
+    Array.from({ length: 20_000 }, () => randomLatencyMs(latency, rng));
   const mean = (values: number[]) => values.reduce((sum, value) => sum + value, 0) / values.length;
   const constant = sample({ meanMs: 20, distribution: 'constant' });
   assert.ok(constant.every((ms) => ms === 20));

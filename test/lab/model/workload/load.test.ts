@@ -11,11 +11,11 @@ import {
   MaelstromNetwork,
   ReceiverGone,
 } from '../../../../src/lab/model/network/maelstrom-network.ts';
+import { Rng } from '../../../../src/lab/model/rng.ts';
 import { VirtualClock } from '../../../../src/lab/model/time/virtual-clock.ts';
 import type { Completion } from '../../../../src/lab/model/workload/client-operation.ts';
 import { Load } from '../../../../src/lab/model/workload/load.ts';
 import type { Body } from '../../../../src/maelstrom/message.ts';
-import { createRandom } from '../../../../src/raft/index.ts';
 import type { Clock } from '../../../../src/replica/index.ts';
 
 interface Conditions {
@@ -43,7 +43,7 @@ async function startsEachSecond(conditions: Conditions): Promise<number[]> {
   };
   const network = new MaelstromNetwork({
     clock: virtual,
-    random: createRandom(1),
+    rng: new Rng(1),
     latency: { meanMs: 0, distribution: 'constant' },
     onEvent: () => {},
   });
@@ -56,11 +56,11 @@ async function startsEachSecond(conditions: Conditions): Promise<number[]> {
     );
   });
   const starts: number[] = [];
-  const workload = new LinKvWorkload(1, concurrency, createRandom(3));
+  const workload = new LinKvWorkload(1, concurrency, new Rng(3));
   new Load<Operation, Completion, Body>({
     clock,
     network,
-    random: createRandom(2),
+    rng: new Rng(2),
     nodes: ['n1'],
     concurrency,
     rate,
@@ -129,7 +129,7 @@ test('each client sends its final operations sequentially, regardless of earlier
   const clock = new VirtualClock();
   const network = new MaelstromNetwork({
     clock,
-    random: createRandom(1),
+    rng: new Rng(1),
     latency: { meanMs: 0, distribution: 'constant' },
     onEvent: () => {},
   });
@@ -145,7 +145,7 @@ test('each client sends its final operations sequentially, regardless of earlier
   const load = new Load<Operation, Completion, Body>({
     clock,
     network,
-    random: createRandom(2),
+    rng: new Rng(2),
     nodes: ['n1', 'n2'],
     concurrency: 3,
     rate: 0,
@@ -189,7 +189,7 @@ function manualReplyNode(replacesClients: boolean) {
   const clock = new VirtualClock();
   const network = new MaelstromNetwork({
     clock,
-    random: createRandom(1),
+    rng: new Rng(1),
     latency: { meanMs: 0, distribution: 'constant' },
     onEvent: () => {},
   });
@@ -202,7 +202,7 @@ function manualReplyNode(replacesClients: boolean) {
   const load = new Load<Operation, Completion, Body>({
     clock,
     network,
-    random: createRandom(2),
+    rng: new Rng(2),
     nodes: ['n1'],
     concurrency: 1,
     rate: 0,

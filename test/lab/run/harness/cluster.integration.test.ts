@@ -8,12 +8,12 @@ import {
   MaelstromNetwork,
   type NetworkEvent,
 } from '../../../../src/lab/model/network/maelstrom-network.ts';
+import { Rng } from '../../../../src/lab/model/rng.ts';
 import { VirtualClock } from '../../../../src/lab/model/time/virtual-clock.ts';
 import { Client } from '../../../../src/lab/model/workload/client.ts';
 import { Cluster } from '../../../../src/lab/run/harness/cluster.ts';
 import type { Json } from '../../../../src/machine/json.ts';
 import type { Body } from '../../../../src/maelstrom/message.ts';
-import { createRandom } from '../../../../src/raft/index.ts';
 import { type Clock, realClock } from '../../../../src/replica/index.ts';
 import { TimerScope } from '../../../../src/replica/timer-scope.ts';
 import { hangMs } from '../../../support/process.ts';
@@ -36,7 +36,7 @@ class ScriptedCluster {
   overflowed = 0;
   readonly network = new MaelstromNetwork({
     clock: this.clock,
-    random: createRandom(1),
+    rng: new Rng(1),
     latency: { meanMs: 0, distribution: 'constant' },
     onEvent: (event) => this.events.push(event),
   });
@@ -196,7 +196,7 @@ async function failureOf(
   const clock = new VirtualClock();
   const network = new MaelstromNetwork({
     clock,
-    random: createRandom(1),
+    rng: new Rng(1),
     latency: { meanMs: 0, distribution: 'constant' },
     onEvent: () => {},
   });

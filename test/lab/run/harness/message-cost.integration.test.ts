@@ -5,9 +5,9 @@ import { existsSync, mkdtempSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { MaelstromNetwork } from '../../../../src/lab/model/network/maelstrom-network.ts';
+import { Rng } from '../../../../src/lab/model/rng.ts';
 import { Cluster } from '../../../../src/lab/run/harness/cluster.ts';
 import { MessageCost } from '../../../../src/lab/run/harness/message-cost.ts';
-import { createRandom } from '../../../../src/raft/index.ts';
 import { realClock } from '../../../../src/replica/index.ts';
 import { linKv, nodeProgram, resultsOf, runHarnessUntil, store } from './run-harness.ts';
 
@@ -15,7 +15,7 @@ test("--message-cost delays reading a node's output while earlier messages use C
   const directory = mkdtempSync(join(store, 'logs-'));
   const network = new MaelstromNetwork({
     clock: realClock,
-    random: createRandom(1),
+    rng: new Rng(1),
     latency: { meanMs: 0, distribution: 'constant' },
     onEvent: () => {},
   });

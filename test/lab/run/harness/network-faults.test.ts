@@ -7,8 +7,8 @@ import {
   MaelstromNetwork,
   type NetworkFaults,
 } from '../../../../src/lab/model/network/maelstrom-network.ts';
+import { Rng } from '../../../../src/lab/model/rng.ts';
 import { VirtualClock } from '../../../../src/lab/model/time/virtual-clock.ts';
-import { createRandom } from '../../../../src/raft/index.ts';
 
 const noFaults: NetworkFaults = {
   loss: 0,
@@ -28,7 +28,7 @@ async function sendThrough(
   const lost: number[] = [];
   const network = new MaelstromNetwork({
     clock,
-    random: createRandom(7),
+    rng: new Rng(7),
     latency,
     onEvent: (event, { message }) => {
       if (event === 'lose') lost.push(Number(message.body['number']));
@@ -102,9 +102,9 @@ test('network disturbances do not affect messages to clients', async () => {
 });
 
 test('exponential delays have the configured mean and an exponential tail', () => {
-  const random = createRandom(3);
+  const rng = new Rng(3);
   const delays = Array.from({ length: 100_000 }, () =>
-    randomLatencyMs({ meanMs: 10, distribution: 'exponential' }, random),
+    randomLatencyMs({ meanMs: 10, distribution: 'exponential' }, rng),
   );
   const share = (holds: (delay: number) => boolean): number =>
     delays.filter(holds).length / delays.length;

@@ -1,21 +1,21 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { MaelstromNetwork } from '../../../../src/lab/model/network/maelstrom-network.ts';
+import { Rng } from '../../../../src/lab/model/rng.ts';
 import { VirtualClock } from '../../../../src/lab/model/time/virtual-clock.ts';
 import { addServices } from '../../../../src/lab/run/harness/services.ts';
 import type { Body } from '../../../../src/maelstrom/message.ts';
-import { createRandom } from '../../../../src/raft/index.ts';
 
 /** Creates a network with the built-in services and two nodes. It has no latency, so replies arrive immediately. */
 function withServices(seed: number, onUnknownType?: Parameters<typeof addServices>[2]) {
-  const random = createRandom(seed);
+  const rng = new Rng(seed);
   const network = new MaelstromNetwork({
     clock: new VirtualClock(),
-    random,
+    rng,
     latency: { meanMs: 0, distribution: 'constant' },
     onEvent: () => {},
   });
-  addServices(network, random, onUnknownType);
+  addServices(network, rng, onUnknownType);
   const answers: Body[] = [];
   for (const node of ['n0', 'n1']) {
     network.add(node, 'server', ({ message }) => answers.push(message.body));

@@ -2,13 +2,14 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { Rng } from '../../../../src/lab/model/rng.ts';
 import { VirtualClock } from '../../../../src/lab/model/time/virtual-clock.ts';
 import { noFaults } from '../../../../src/lab/simulate/raft/faults.ts';
 import { LogStoreModel } from '../../../../src/lab/simulate/raft/log-store-model.ts';
 import type { FileFaults } from '../../../../src/lab/simulate/raft/node-log-store.ts';
 import { SimulatedFileStore } from '../../../../src/lab/simulate/raft/simulated-file-store.ts';
 import type { StoredState, StoreWrite } from '../../../../src/persistence/log-store.ts';
-import { asLogIndex, asTerm, createRandom, type Entry } from '../../../../src/raft/index.ts';
+import { asLogIndex, asTerm, type Entry } from '../../../../src/raft/index.ts';
 import { textFormat } from '../../../persistence/text-commands.ts';
 
 function entry(index: number): Entry<string> {
@@ -30,7 +31,7 @@ function create(faults: Partial<FileFaults> = {}, seed = 1, onTurn = (): void =>
   const store = new SimulatedFileStore<string>({
     node: 'n1',
     clock,
-    random: createRandom(seed),
+    rng: new Rng(seed),
     faults: { ...defaultFaults, ...faults },
     format: textFormat,
     observer: {

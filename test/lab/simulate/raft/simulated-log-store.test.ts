@@ -2,19 +2,14 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { Rng } from '../../../../src/lab/model/rng.ts';
 import { VirtualClock } from '../../../../src/lab/model/time/virtual-clock.ts';
 import {
   type DiskFaults,
   SimulatedLogStore,
 } from '../../../../src/lab/simulate/raft/simulated-log-store.ts';
 import type { StoreWrite } from '../../../../src/persistence/log-store.ts';
-import {
-  asLogIndex,
-  asNodeId,
-  asTerm,
-  createRandom,
-  type Entry,
-} from '../../../../src/raft/index.ts';
+import { asLogIndex, asNodeId, asTerm, type Entry } from '../../../../src/raft/index.ts';
 
 const instantDisk: DiskFaults = { diskMs: 0, diskFailure: 0, lostWrites: 1 };
 
@@ -33,7 +28,7 @@ function open(faults: Partial<DiskFaults> = {}, seed = 1) {
   const durable: number[] = [];
   const store = new SimulatedLogStore<string>(
     clock,
-    createRandom(seed),
+    new Rng(seed),
     { ...instantDisk, ...faults },
     {
       onDurable: ({ entries }) => void durable.push(...entries.map(({ index }) => index)),

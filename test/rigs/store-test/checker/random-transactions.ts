@@ -3,7 +3,7 @@
  * ranges, and nested transactions. Some write enough keys to fill several blocks and pages of a store.
  */
 
-import { nextInteger, type Random } from '../../../../src/raft/index.ts';
+import type { Rng } from '../../../../src/lab/model/rng.ts';
 import {
   type Compare,
   compare,
@@ -27,8 +27,8 @@ const largeTransactionLimits = { puts: 100, valueBytes: 300 };
 export const reservedKey = (prefix: string, at: number): string =>
   `${prefix}many/${String(at).padStart(3, '0')}`;
 
-export const randomReservedKey = (random: Random, prefix: string): string =>
-  reservedKey(prefix, nextInteger(random, 0, keyCount));
+export const randomReservedKey = (rng: Rng, prefix: string): string =>
+  reservedKey(prefix, rng.below(keyCount));
 
 /** Whether a transaction consists only of serializable reads, whose results may be stale. */
 export const mayBeStale = ({ success, failure }: TxnRequest): boolean =>
@@ -40,32 +40,31 @@ export const mayBeStale = ({ success, failure }: TxnRequest): boolean =>
  * @param id the request ID, which lets the checker attribute the writes to this transaction
  */
 export function randomTransaction(
-  random: Random,
+  rng: Rng,
   id: number,
   prefix: string,
   known: RevisionBounds,
 ): TxnRequest {
-  const randomBelow = (count: number): number => nextInteger(random, 0, count);
-  const isLarge = randomBelow(12) === 0;
-  const from = isLarge || randomBelow(4) > 0 ? 0 : randomBelow(keyCount - usedKeys);
+  const isLarge = rng.below(12) === 0;
+  const from = isLarge || rng.below(4) > 0 ? 0 : rng.below(keyCount - usedKeys);
   const to = isLarge ? keyCount : from + usedKeys;
   // A transaction may write a key only once, so split the keys into a range for puts and one for deletions.
-  const border = from + 4 + randomBelow(to - from - 7);
-  const isFirstPut = randomBelow(2) === 0;
+  const border = from + 4 + rng.below(to - from - 7);
+  const isFirstPut = rng.below(2) === 0;
   const [putFrom, putTo] = isFirstPut ? [from, border] : [border, to];
   const [deleteFrom, deleteTo] = isFirstPut ? [border, to] : [from, border];
   const unusedKeys = Array.from({ length: putTo - putFrom }, (_, at) => putFrom + at);
-  const key = (): string => reservedKey(prefix, from + randomBelow(to - from));
+  const key = (): string => reservedKey(prefix, from + rng.below(to - from));
   let values = 0;
 
   const put = (ignoreValue = false): RequestOp => {
-    const [at = 0] = unusedKeys.splice(randomBelow(unusedKeys.length), 1);
-    const isSeparateValue = !isLarge && randomBelow(8) === 0;
+    const [at = 0] = unusedKeys.splice(rng.below(unusedKeys.length), 1);
+    const isSeparateValue = !isLarge && rng.below(8) === 0;
     const padding = '.'.repeat(
       isSeparateValue
         ? defaultThresholds.apartBytes
         : isLarge
-          ? randomBelow(largeTransactionLimits.valueBytes)
+          ? rng.below(largeTransactionLimits.valueBytes)
           : 0,
     );
     const value = ignoreValue ? '' : `${id}.${values++}${padding}`;
@@ -73,51 +72,51 @@ export function randomTransaction(
       key: reservedKey(prefix, at),
       value,
       ignoreValue,
-      prevKv: randomBelow(2) === 0,
+      prevKv: rng.below(2) === 0,
     };
     return requestOp.create({ requestPut: putRequest.create(request) });
   };
   const deletion = (): RequestOp => {
-    const first = deleteFrom + randomBelow(deleteTo - deleteFrom);
-    const end = first + randomBelow(deleteTo - first + 1);
+    const first = deleteFrom + rng.below(deleteTo - deleteFrom);
+    const end = first + rng.below(deleteTo - first + 1);
     const rangeEnd = end === first ? '' : reservedKey(prefix, end);
-    const request = { key: reservedKey(prefix, first), rangeEnd, prevKv: randomBelow(2) === 0 };
+    const request = { key: reservedKey(prefix, first), rangeEnd, prevKv: rng.below(2) === 0 };
     return requestOp.create({ requestDeleteRange: deleteRangeRequest.create(request) });
   };
   const comparison = (): Compare => {
-    const [target, revision] = [randomBelow(4), known.newest - randomBelow(30)];
+    const [target, revision] = [rng.below(4), known.newest - rng.below(30)];
     const operand = [
-      { version: randomBelow(4) },
+      { version: rng.below(4) },
       { createRevision: revision },
       { modRevision: revision },
-      { value: `${id - randomBelow(60)}.0` },
+      { value: `${id - rng.below(60)}.0` },
     ][target];
     const [first = '', last = ''] = [key(), key()].sort();
-    const rangeEnd = randomBelow(3) > 0 || first === last ? '' : last;
-    return compare.create({ key: first, rangeEnd, target, result: randomBelow(4), ...operand });
+    const rangeEnd = rng.below(3) > 0 || first === last ? '' : last;
+    return compare.create({ key: first, rangeEnd, target, result: rng.below(4), ...operand });
   };
   const operation = (isWriting: boolean, depth: number): RequestOp => {
-    const kind = randomBelow(8);
+    const kind = rng.below(8);
     // Leave two keys unused, because the success branch and the failure branch each need one for a mandatory put.
-    if (isWriting && kind < 3 && unusedKeys.length > 2) return put(randomBelow(10) === 0);
+    if (isWriting && kind < 3 && unusedKeys.length > 2) return put(rng.below(10) === 0);
     if (isWriting && kind < 5) return deletion();
     if (kind < 7 || depth === 2) {
-      const requestRange = randomRangeRequest(random, [key(), key()], known);
+      const requestRange = randomRangeRequest(rng, [key(), key()], known);
       return requestOp.create({ requestRange: { ...requestRange, revision: 0 } });
     }
     return requestOp.create({ requestTxn: transaction(isWriting, depth + 1) });
   };
   const operations = (isWriting: boolean, depth: number): RequestOp[] =>
-    Array.from({ length: randomBelow(4) }, () => operation(isWriting, depth));
+    Array.from({ length: rng.below(4) }, () => operation(isWriting, depth));
   const transaction = (isWriting: boolean, depth: number): TxnRequest =>
     txnRequest.create({
-      compare: Array.from({ length: randomBelow(3) }, comparison),
+      compare: Array.from({ length: rng.below(3) }, comparison),
       success: operations(isWriting, depth),
       failure: operations(isWriting, depth),
     });
   /** Inserts a put at a random position. The checker uses its value to identify which request created a revision. */
   const withPut = (some: readonly RequestOp[]): readonly RequestOp[] => {
-    const at = randomBelow(some.length + 1);
+    const at = rng.below(some.length + 1);
     return [...some.slice(0, at), put(), ...some.slice(at)];
   };
 
@@ -128,7 +127,7 @@ export function randomTransaction(
     );
     return txnRequest.create({ success: [...puts, deletion()] });
   }
-  const isWriting = randomBelow(4) > 0;
+  const isWriting = rng.below(4) > 0;
   const request = transaction(isWriting, 0);
   if (!isWriting) return request;
   return { ...request, success: withPut(request.success), failure: withPut(request.failure) };

@@ -1,6 +1,6 @@
 /** Generates range requests that use all options, and checks the responses against the reference model. */
 
-import { nextInteger, type Random } from '../../../../src/raft/index.ts';
+import type { Rng } from '../../../../src/lab/model/rng.ts';
 import {
   type RangeRequest,
   type RangeResponse,
@@ -42,30 +42,29 @@ const timeoutMs = 2000;
  * @param isLong whether the range may have many keys. It is then sorted only by key, because etcd's sort is unstable
  */
 export function randomRangeRequest(
-  random: Random,
+  rng: Rng,
   keys: readonly [string, string],
   { compacted, newest }: RevisionBounds,
   isLong = false,
 ): RangeRequest {
-  const randomBelow = (count: number): number => nextInteger(random, 0, count);
   // Sometimes choose a compacted revision. The store may reject such a read, but must not return wrong data.
-  const revision = (): number => nextInteger(random, Math.max(1, compacted - 3), newest + 1);
+  const revision = (): number => rng.integer(Math.max(1, compacted - 3), newest + 1);
   const [key = '', last] = [...keys].sort();
-  const isSorted = randomBelow(3) === 0;
-  const filter = filters[randomBelow(12)];
+  const isSorted = rng.below(3) === 0;
+  const filter = filters[rng.below(12)];
   return rangeRequest.create({
     key,
     rangeEnd: key === last ? '' : `${last}\0`,
     // The compacted revision itself can still be read.
-    revision: [0, 0, 0, compacted, revision()][randomBelow(5)] ?? 0,
-    limit: randomBelow(6),
+    revision: [0, 0, 0, compacted, revision()][rng.below(5)] ?? 0,
+    limit: rng.below(6),
     ...(isSorted && {
-      sortOrder: 1 + randomBelow(2),
-      sortTarget: isLong ? 0 : randomBelow(sortTargetCount),
+      sortOrder: 1 + rng.below(2),
+      sortTarget: isLong ? 0 : rng.below(sortTargetCount),
     }),
-    serializable: randomBelow(3) === 0,
-    keysOnly: randomBelow(6) === 0,
-    countOnly: randomBelow(6) === 0,
+    serializable: rng.below(3) === 0,
+    keysOnly: rng.below(6) === 0,
+    countOnly: rng.below(6) === 0,
     ...(filter && { [filter]: revision() }),
   });
 }

@@ -2,6 +2,7 @@
 
 import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
+import { Rng } from '../../../../src/lab/model/rng.ts';
 import { authenticateRequest } from '../../../../src/store/api/auth.ts';
 import { leaderRequest, lockRequest } from '../../../../src/store/api/concurrency.ts';
 import { doctorMethod } from '../../../../src/store/api/doctor.ts';
@@ -19,7 +20,6 @@ import { userAgent } from '../../../../src/store/rpc/grpc/user-agent.ts';
 import { MemberState } from '../../../../src/store/server/state/member-state.ts';
 import { Connection } from '../../../rigs/store-simulator/connection.ts';
 import type { Machine } from '../../../rigs/store-simulator/machine.ts';
-import { Rng } from '../../../rigs/store-simulator/rng.ts';
 import { memberAt, WanCluster, type WanOptions } from '../wan-cluster.ts';
 
 const empty = new Uint8Array(0);

@@ -3,6 +3,7 @@
 import assert from 'node:assert/strict';
 import { createHash } from 'node:crypto';
 import { test } from 'node:test';
+import { Rng } from '../../../../src/lab/model/rng.ts';
 import { asNodeId } from '../../../../src/raft/index.ts';
 import { campaignRequest } from '../../../../src/store/api/concurrency.ts';
 import {
@@ -14,7 +15,6 @@ import {
 } from '../../../../src/store/api/kv.ts';
 import { leaseGrantRequest, leaseRequest } from '../../../../src/store/api/lease.ts';
 import type { Machine } from '../../../rigs/store-simulator/machine.ts';
-import { Rng } from '../../../rigs/store-simulator/rng.ts';
 import { memberAt, WanCluster } from '../wan-cluster.ts';
 import { Load, noSpace } from './load.ts';
 

@@ -2,8 +2,8 @@
 
 import assert from 'node:assert/strict';
 import { randomBytes } from 'node:crypto';
+import { Rng } from '../../../../src/lab/model/rng.ts';
 import * as kv from '../../../../src/store/api/kv.ts';
-import { Rng } from '../../../rigs/store-simulator/rng.ts';
 
 /** Makes a call, such as `KV/Put`. */
 export type Call = (path: string, request: Uint8Array) => Promise<Uint8Array>;

@@ -9,11 +9,12 @@ import { withFiles } from '../../../../src/cluster/replica/log-store-with-files.
 import { mountDisk } from '../../../../src/lab/model/disk/mounted-disk.ts';
 import { SimulatedDisk } from '../../../../src/lab/model/disk/simulated-disk.ts';
 import { nothingSurvives } from '../../../../src/lab/model/disk/survival.ts';
+import { Rng } from '../../../../src/lab/model/rng.ts';
 import { VirtualClock } from '../../../../src/lab/model/time/virtual-clock.ts';
 import type { Disk } from '../../../../src/persistence/disk/disk.ts';
 import { FileStore } from '../../../../src/persistence/index.ts';
 import type { LogStore, SnapshotPart, StoreWrite } from '../../../../src/persistence/log-store.ts';
-import { asLogIndex, asTerm, createRandom, type SnapshotMeta } from '../../../../src/raft/index.ts';
+import { asLogIndex, asTerm, type SnapshotMeta } from '../../../../src/raft/index.ts';
 import { load, openSnapshot, restoreParts } from '../../../../src/replica/restoring.ts';
 import { putRequest } from '../../../../src/store/api/kv.ts';
 import { readRange } from '../../../../src/store/mvcc/ranges.ts';
@@ -141,7 +142,7 @@ class Node {
 }
 
 const createDisk = (): SimulatedDisk =>
-  new SimulatedDisk({ clock: new VirtualClock(), random: createRandom(1), faults });
+  new SimulatedDisk({ clock: new VirtualClock(), rng: new Rng(1), faults });
 
 const mounted = ({ log, state }: Disks<SimulatedDisk>): Disks => ({
   log: mountDisk(log),
@@ -188,8 +189,8 @@ async function recordPoints(): Promise<NodePoint[]> {
 }
 
 /** Yields possible states of both disks after a crash at this point. */
-function* crashesAt(point: NodePoint, random: ReturnType<typeof createRandom>) {
-  for (const { disk, what } of disksAfter(point, random, isDeep ? 53 : 997)) {
+function* crashesAt(point: NodePoint, rng: Rng) {
+  for (const { disk, what } of disksAfter(point, rng, isDeep ? 53 : 997)) {
     const other = point.other.copy();
     other.crash(nothingSurvives);
     const isLog = point.where === 'log';
@@ -213,11 +214,11 @@ test('a power failure at any byte of the WAL or SSTables loses no acknowledged c
     expected.push(await keysOf(reference));
   }
   const points = await recordPoints();
-  const random = createRandom(3);
+  const rng = new Rng(3);
   let crashes = 0;
   for (const [at, point] of points.entries()) {
     if (!isDeep && at % 5 !== 0) continue;
-    for (const { disks, what } of crashesAt(point, random)) {
+    for (const { disks, what } of crashesAt(point, rng)) {
       crashes++;
       const node = await Node.start(mounted(disks)).catch((error) => {
         throw new Error(`a crash before "${what}"`, { cause: error });

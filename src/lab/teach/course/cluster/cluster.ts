@@ -3,7 +3,6 @@
  * output is then handled in a fixed order. The result therefore does not depend on the machine's speed.
  */
 
-import { createRandom, nextInteger } from '../../../../raft/index.ts';
 import {
   Journal,
   type RecordedMessage,
@@ -22,6 +21,7 @@ import {
   MaelstromNetwork,
   type NetworkFaults,
 } from '../../../model/network/maelstrom-network.ts';
+import { Rng } from '../../../model/rng.ts';
 import { VirtualClock } from '../../../model/time/virtual-clock.ts';
 import type { Program } from '../program.ts';
 import { type Call, Clients } from './clients.ts';
@@ -89,7 +89,7 @@ export class Cluster {
   /** The cost of the run so far, measured in input messages that the nodes have processed. */
   work = 0;
   readonly #clock = new VirtualClock();
-  readonly #random = createRandom(0);
+  readonly #rng = new Rng(0);
   readonly #network: MaelstromNetwork<Packet>;
   readonly #members: readonly Member[];
   readonly #inFlight = new Set<RecordedMessage>();
@@ -101,17 +101,15 @@ export class Cluster {
 
   constructor(program: Program, nodeCount: number, seed: number) {
     this.names = Array.from({ length: nodeCount }, (_, position) => `n${position + 1}`);
-    const seeds = createRandom(~seed);
-    this.#members = this.names.map(
-      (name) => new Member(name, this.names, program, nextInteger(seeds, 0, 2 ** 31)),
-    );
+    const seeds = new Rng(~seed);
+    this.#members = this.names.map((name) => new Member(name, this.names, program, seeds.seed()));
     this.safety = new SafetyChecker(nodeCount, this.journal, (violation) => {
       throw violation;
     });
     this.recording = new Recording(this.names);
     this.#network = new MaelstromNetwork<Packet>({
       clock: this.#clock,
-      random: this.#random,
+      rng: this.#rng,
       latency: latencyOf('calm'),
       onEvent: (event, { message }) => {
         if (event === 'send') this.#inFlight.add(message.body.line);
@@ -160,7 +158,7 @@ export class Cluster {
     const [text, , disturbance] = networkModes[networkMode];
     if (networkMode !== this.#networkMode) this.annotate(`the network ${text}`);
     this.#recordNetworkMode(networkMode);
-    this.#random.state = seed;
+    this.#rng.reseed(seed);
     this.#network.setFaults(latencyOf(networkMode), disturbance);
   }
 

@@ -1,8 +1,8 @@
 /** One node of the cluster: its process, its clock, its disk, and its undelivered messages. */
 
-import { createRandom, nextInteger, type Random } from '../../../../raft/index.ts';
 import type { RecordedMessage } from '../../../check/wire/journal.ts';
 import type { Message } from '../../../check/wire/violation.ts';
+import { Rng } from '../../../model/rng.ts';
 import type { NodeProcess, Program } from '../program.ts';
 
 export const tickMs = 10;
@@ -15,7 +15,7 @@ export class Member {
   inbox: RecordedMessage[] = [];
   readonly #names: readonly string[];
   readonly #program: Program;
-  readonly #random: Random;
+  readonly #rng: Rng;
   #process: NodeProcess | null = null;
   #saved: object = {};
   #startedMs = 0;
@@ -25,7 +25,7 @@ export class Member {
     this.name = name;
     this.#names = names;
     this.#program = program;
-    this.#random = createRandom(seed);
+    this.#rng = new Rng(seed);
   }
 
   get isUp(): boolean {
@@ -75,7 +75,7 @@ export class Member {
       node_id: this.name,
       node_ids: this.#names,
       virtual_time: true,
-      seed: nextInteger(this.#random, 0, 2 ** 31),
+      seed: this.#rng.seed(),
       saved: this.#saved,
     };
     return { src: 'c0', dest: this.name, body };

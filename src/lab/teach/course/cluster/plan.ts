@@ -4,8 +4,8 @@
  */
 
 import type { Json } from '../../../../machine/json.ts';
-import { createRandom, nextFraction, nextInteger, type Random } from '../../../../raft/index.ts';
 import { type AnyPartitionShape, allPartitionShapes } from '../../../model/faults/partitions.ts';
+import { Rng } from '../../../model/rng.ts';
 
 /** Selects a node by role: the latest leader, the previous leader, or an index into the list of non-leaders. */
 export type Target = 'leader' | 'former' | number;
@@ -65,15 +65,15 @@ export function generatePlan(seed: number, compacts: boolean): Plan {
 
 function standardSteps(generator: StepGenerator): Step[] {
   return Array.from({ length: episodesPerPlan }).flatMap(() =>
-    generator.oneOf(episodes)(generator),
+    generator.rng.pick(episodes)(generator),
   );
 }
 
 function stepsWithSnapshots(generator: StepGenerator): Step[] {
   const faults = snapshotEpisodes.flatMap((episode) => [
     ...episode(generator),
-    ...generator
-      .oneOf(episodes)(generator)
+    ...generator.rng
+      .pick(episodes)(generator)
       .flatMap((step) => [
         ...(step.kind === 'request' ? [] : generator.maybe(generator.compact())),
         step,
@@ -120,7 +120,7 @@ const episodes: readonly ((generator: StepGenerator) => Step[])[] = [
     ...generator.maybe(
       {
         kind: 'trap',
-        messageType: generator.oneOf(['AppendEntriesResult', 'write_ok']),
+        messageType: generator.rng.pick(['AppendEntriesResult', 'write_ok']),
         downMs: 0,
       },
       ...generator.requests('leader'),
@@ -133,7 +133,7 @@ const episodes: readonly ((generator: StepGenerator) => Step[])[] = [
   // Candidates compete, and a voter crashes.
   (generator) => [
     heal,
-    generator.networkMode(generator.oneOf(['slow', 'slow', 'late'])),
+    generator.networkMode(generator.rng.pick(['slow', 'slow', 'late'])),
     { kind: 'crash', targets: generator.all(), downMs: 0 },
     { kind: 'trap', messageType: 'RequestVoteResult', downMs: 0 },
     election,
@@ -143,18 +143,22 @@ const episodes: readonly ((generator: StepGenerator) => Step[])[] = [
   (generator) => [
     {
       kind: 'trap',
-      messageType: generator.oneOf(crashTriggerTypes),
-      downMs: generator.oneOf([0, 0, 100, 600]),
+      messageType: generator.rng.pick(crashTriggerTypes),
+      downMs: generator.rng.pick([0, 0, 100, 600]),
     },
     ...generator.requests(),
     generator.wait(100),
     ...generator.maybe(
-      { kind: 'crash', targets: ['leader'], downMs: generator.below(800) },
+      { kind: 'crash', targets: ['leader'], downMs: generator.rng.below(800) },
       election,
     ),
   ],
   (generator) => [
-    { kind: 'partition', shape: generator.oneOf(allPartitionShapes), seed: generator.seed() },
+    {
+      kind: 'partition',
+      shape: generator.rng.pick(allPartitionShapes),
+      seed: generator.rng.seed(),
+    },
     ...generator.requests(),
     election,
     ...generator.requests(),
@@ -163,8 +167,8 @@ const episodes: readonly ((generator: StepGenerator) => Step[])[] = [
     ...generator.requests('leader'),
     {
       kind: 'pause',
-      target: generator.oneOf(['leader', generator.follower()]),
-      ms: generator.below(1200),
+      target: generator.rng.pick(['leader', generator.follower()]),
+      ms: generator.rng.below(1200),
     },
     election,
     ...generator.requests(),
@@ -172,7 +176,7 @@ const episodes: readonly ((generator: StepGenerator) => Step[])[] = [
   ],
   (generator) => [
     heal,
-    generator.networkMode(generator.oneOf(['lossy', 'late'])),
+    generator.networkMode(generator.rng.pick(['lossy', 'late'])),
     ...generator.requests(),
     ...generator.requests(),
     generator.wait(300),
@@ -197,7 +201,7 @@ const compactPastFollower = (generator: StepGenerator): Step[] => [
   { kind: 'isolate', targets: generator.minority(generator.follower()) },
   ...generator.requests('leader'),
   generator.wait(100),
-  compact(...generator.oneOf<Target[]>([['leader'], generator.all()])),
+  compact(...generator.rng.pick<Target[]>([['leader'], generator.all()])),
   ...generator.requests('leader'),
 ];
 
@@ -205,7 +209,7 @@ const snapshotEpisodes: readonly ((generator: StepGenerator) => Step[])[] = [
   // A newer snapshot replaces one that is in flight.
   (generator) => [
     ...compactPastFollower(generator),
-    generator.networkMode(generator.oneOf(['lossy', 'slow', 'late'])),
+    generator.networkMode(generator.rng.pick(['lossy', 'slow', 'late'])),
     heal,
     snapshot,
     compact(...generator.all()),
@@ -217,7 +221,7 @@ const snapshotEpisodes: readonly ((generator: StepGenerator) => Step[])[] = [
     ...compactPastFollower(generator),
     {
       kind: 'trap',
-      messageType: generator.oneOf(['InstallSnapshot', 'InstallSnapshotResult']),
+      messageType: generator.rng.pick(['InstallSnapshot', 'InstallSnapshotResult']),
       downMs: 0,
     },
     heal,
@@ -268,7 +272,7 @@ const snapshotEpisodes: readonly ((generator: StepGenerator) => Step[])[] = [
  * contains those values.
  */
 function writeEdgeCaseValues(generator: StepGenerator): Step[] {
-  const shift = generator.below(edgeCaseValues.length);
+  const shift = generator.rng.below(edgeCaseValues.length);
   const writes = edgeCaseKeys.map((key, at): Step => {
     const value = edgeCaseValues[(at + shift) % edgeCaseValues.length] ?? null;
     return { kind: 'request', target: 'leader', command: { type: 'write', key, value } };
@@ -293,7 +297,7 @@ const crashTriggerTypes = [
 ];
 
 class StepGenerator {
-  readonly #random: Random;
+  readonly rng: Rng;
   readonly #nodeCount: number;
   readonly #keys: readonly Json[];
   /** The value of each key if all requests succeed. No value is written twice. */
@@ -301,37 +305,25 @@ class StepGenerator {
   #lastValue = 0;
 
   constructor(seed: number, nodeCount: number, keys: readonly Json[]) {
-    this.#random = createRandom(seed);
+    this.rng = new Rng(seed);
     this.#nodeCount = nodeCount;
     this.#keys = keys;
   }
 
-  below(limit: number): number {
-    return nextInteger(this.#random, 0, limit);
-  }
-
-  seed(): number {
-    return this.below(2 ** 31);
-  }
-
-  oneOf<const Item>(items: readonly Item[]): Item {
-    return items[this.below(items.length)] as Item;
-  }
-
   maybe(...steps: Step[]): Step[] {
-    return nextFraction(this.#random) < 0.5 ? steps : [];
+    return this.rng.chance(0.5) ? steps : [];
   }
 
   wait(maxMs: number): Step {
-    return { kind: 'wait', ms: this.below(maxMs) };
+    return { kind: 'wait', ms: this.rng.below(maxMs) };
   }
 
   networkMode(networkMode: NetworkMode): Step {
-    return { kind: 'weather', networkMode, seed: this.seed() };
+    return { kind: 'weather', networkMode, seed: this.rng.seed() };
   }
 
   follower(): number {
-    return this.below(this.#nodeCount - 1);
+    return this.rng.below(this.#nodeCount - 1);
   }
 
   all(): Target[] {
@@ -348,13 +340,13 @@ class StepGenerator {
 
   compact(): Step {
     const [follower, all] = [this.follower(), this.all()];
-    return compact(...this.oneOf<Target[]>([['leader'], ['leader', 'leader'], [follower], all]));
+    return compact(...this.rng.pick<Target[]>([['leader'], ['leader', 'leader'], [follower], all]));
   }
 
   /** Generates one to three client requests in quick succession, sent to `target` or else to random nodes. */
   requests(target?: Target): Step[] {
-    return Array.from({ length: 1 + this.below(3) }).flatMap((): Step[] => [
-      this.request(target ?? this.oneOf(['leader', this.follower()])),
+    return Array.from({ length: 1 + this.rng.below(3) }).flatMap((): Step[] => [
+      this.request(target ?? this.rng.pick(['leader', this.follower()])),
       this.wait(40),
     ]);
   }
@@ -364,8 +356,8 @@ class StepGenerator {
   }
 
   #command(): Command {
-    const key = this.oneOf(this.#keys);
-    const type = this.oneOf(['read', 'read', 'write', 'write', 'cas']);
+    const key = this.rng.pick(this.#keys);
+    const type = this.rng.pick(['read', 'read', 'write', 'write', 'cas']);
     if (type === 'read') return { type, key };
     const from = this.#values.get(key) ?? 0;
     const value = ++this.#lastValue;

@@ -1,11 +1,11 @@
 /** Runs a planned sequence of faults and requests, then heals all faults and checks that the cluster recovers. */
 
 import type { Json } from '../../../../machine/json.ts';
-import { createRandom } from '../../../../raft/index.ts';
 import { ViolationWithEvidence } from '../../../check/wire/journal.ts';
 import { rules } from '../../../check/wire/rules.ts';
 import { RuleViolation, type TraceEvent } from '../../../check/wire/violation.ts';
 import { randomPartition } from '../../../model/faults/partitions.ts';
+import { Rng } from '../../../model/rng.ts';
 import { isNegativeReply } from '../../../model/workload/observation.ts';
 import type { Replay } from '../../../show/pages/replay.ts';
 import type { Program } from '../program.ts';
@@ -76,7 +76,7 @@ async function perform(cluster: Cluster, step: Step, keys: readonly Json[]): Pro
         step.targets.map((target) => nodeOf(cluster, target)),
       );
     case 'partition':
-      return cluster.partition(randomPartition(step.shape, names, createRandom(step.seed)));
+      return cluster.partition(randomPartition(step.shape, names, new Rng(step.seed)));
     case 'heal':
       return cluster.heal();
     case 'weather':

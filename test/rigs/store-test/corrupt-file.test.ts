@@ -5,8 +5,8 @@ import { linkSync, mkdirSync, mkdtempSync, renameSync, rmSync, writeFileSync } f
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
-import { createRandom } from '../../../src/raft/index.ts';
-import { corruptFile } from './file-corruption.ts';
+import { Rng } from '../../../src/lab/model/rng.ts';
+import { corruptFile } from './corrupt-file.ts';
 
 /** Flips a bit in a new file. */
 function corrupt(t: TestContext, file: string) {
@@ -14,7 +14,7 @@ function corrupt(t: TestContext, file: string) {
   t.after(() => rmSync(directory, { recursive: true }));
   const pathOf = (name: string): string => join(directory, name);
   writeFileSync(pathOf(file), 'contents');
-  const { isGone } = corruptFile(directory, file, 'bit', createRandom(1)) ?? assert.fail();
+  const { isGone } = corruptFile(directory, file, 'flip', new Rng(1)) ?? assert.fail();
   return { isGone, pathOf };
 }
 

@@ -1,9 +1,10 @@
 /** Manages the member processes of a store under test. */
 
-import { type ChildProcess, spawn, spawnSync } from 'node:child_process';
+import { spawnSync } from 'node:child_process';
 import { closeSync, mkdirSync, openSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
+import { Subprocess } from '../../../src/lab/run/process/subprocess.ts';
 import type { Clock } from '../../../src/replica/index.ts';
 import { freePort } from '../../support/free-ports.ts';
 import { type DiskLimit, limitVariable } from './disk-limit.ts';
@@ -42,21 +43,21 @@ export class StoreMembers {
   readonly names: readonly string[];
   readonly #options: MembersOptions;
   readonly #flags = new Map<string, readonly string[]>();
-  readonly #processes = new Map<string, ChildProcess>();
+  readonly #processes = new Map<string, Subprocess>();
   readonly #clientPorts = new Map<string, number>();
   readonly #peerUrls = new Map<string, string>();
   /** The members whose exit is expected, because the test has killed or removed them, or made their disk fail. */
   readonly #mayExit = new Set<string>();
   /** Processes whose disk was full or failing at some time. */
-  readonly #hadBadDisk = new WeakSet<ChildProcess>();
+  readonly #hadBadDisk = new WeakSet<Subprocess>();
   /** The members whose exit is expected if the cluster rejects them. `#mayBeRejected` holds their processes. */
   readonly #allowedRejections = new Set<{
     readonly name: string;
     readonly when: 'always' | 'ifEmpty';
   }>();
-  readonly #mayBeRejected = new WeakSet<ChildProcess>();
+  readonly #mayBeRejected = new WeakSet<Subprocess>();
   /** Processes whose data directory was not bound to a cluster when they started. */
-  readonly #startedEmpty = new WeakSet<ChildProcess>();
+  readonly #startedEmpty = new WeakSet<Subprocess>();
   readonly #rejected = new Set<string>();
   readonly #rejoining = new Set<string>();
   /**
@@ -202,20 +203,23 @@ export class StoreMembers {
       ...(this.#getsRejoin(name, isEmpty) ? ['--rejoin'] : []),
     ];
     const nodeArgs = ['--import', preload, raftwrightBin, 'serve', ...flags];
-    // Start members in their own process group, so that Ctrl-C does not stop them before the final checks.
-    const detached = true;
     const limit = this.#limits.get(name) ?? null;
     const env = { ...process.env, [limitVariable]: JSON.stringify(limit) };
     const child =
       bin === null
-        ? spawn(process.execPath, nodeArgs, { detached, env, stdio: ['ignore', log, log, 'ipc'] })
-        : spawn(bin, flags, { detached, stdio: ['ignore', log, log] });
+        ? new Subprocess({ file: process.execPath, args: nodeArgs, env }, [
+            'ignore',
+            log,
+            log,
+            'ipc',
+          ])
+        : new Subprocess({ file: bin, args: flags }, ['ignore', log, log]);
     closeSync(log);
     this.#processes.set(name, child);
     this.#mayExit.delete(name);
     if (isEmpty) this.#startedEmpty.add(child);
     this.#applyAllowedRejections();
-    child.once('exit', (status, signal) => {
+    void child.exited.then(({ status, description }) => {
       if (this.#mayExit.has(name)) return;
       // Search backwards for the fatal log line, because open connections can still log after it.
       const line =
@@ -228,7 +232,7 @@ export class StoreMembers {
       if (this.#mayBeRejected.has(child) && status === 1 && isRejection(line))
         this.#rejected.add(name);
       else if (!isExpected) {
-        this.#violations.push(`${name} exited unexpectedly (${signal ?? status}): see ${name}.log`);
+        this.#violations.push(`${name} ${description}, which no fault explains: see ${name}.log`);
         this.#signalUnexpectedExit();
       }
       this.#options.clock.after(restartDelayMs, () => {
@@ -256,7 +260,8 @@ export class StoreMembers {
   /** Whether a member runs with --rejoin. */
   canSelfRepair(name: string): boolean {
     return (
-      this.isRunning(name) && this.#processes.get(name)?.spawnargs.includes('--rejoin') === true
+      this.isRunning(name) &&
+      this.#processes.get(name)?.child.spawnargs.includes('--rejoin') === true
     );
   }
 
@@ -299,8 +304,7 @@ export class StoreMembers {
   }
 
   isRunning(name: string): boolean {
-    const child = this.#processes.get(name);
-    return child?.exitCode === null && child.signalCode === null;
+    return this.#processes.get(name)?.isRunning === true;
   }
 
   /** Sets whether a member gets --rejoin on subsequent starts. */
@@ -343,13 +347,13 @@ export class StoreMembers {
   async kill(name: string): Promise<void> {
     this.allowExit(name);
     const child = this.#processes.get(name);
-    child?.kill('SIGKILL');
-    await waitForExit(child);
+    child?.kill();
+    await child?.exited;
   }
 
   /** Synchronously kills all members, including paused ones, when the test process exits. */
   killAllSync(): void {
-    for (const child of this.#processes.values()) child.kill('SIGKILL');
+    for (const child of this.#processes.values()) child.kill();
     this.#foreignCluster?.killAllSync();
     this.#removeData();
   }
@@ -361,7 +365,7 @@ export class StoreMembers {
 
   /** Shifts a member's wall clock until the member restarts. Works only with raftwright's store, not with etcd. */
   setClock(name: string, aheadMs: number): void {
-    this.#processes.get(name)?.send(aheadMs, () => {});
+    this.#send(name, aheadMs);
   }
 
   /** Makes the disk of a member fail. Works only with raftwright's store, not with etcd. */
@@ -369,7 +373,7 @@ export class StoreMembers {
     if (state !== 'full') this.allowExit(name);
     const child = this.#processes.get(name);
     if (child && state === 'failing') this.#hadBadDisk.add(child);
-    child?.send(state, () => {});
+    this.#send(name, state);
   }
 
   /**
@@ -377,16 +381,17 @@ export class StoreMembers {
    */
   limitDisk(name: string, limit: DiskLimit): void {
     this.#limits.set(name, limit);
-    this.#processes.get(name)?.send(limit, () => {});
+    this.#send(name, limit);
   }
 
   /** Ends a disk fault. A member whose log I/O failed must exit, and is then restarted. */
   async repairDisk(name: string): Promise<void> {
-    const child = this.#processes.get(name);
+    const member = this.#processes.get(name);
+    const exited = member?.exited ?? Promise.resolve();
     const report = await new Promise<DiskReport | null>((resolve) => {
-      void waitForExit(child).then(() => resolve(null));
-      child?.once('message', (message) => resolve(message as DiskReport));
-      child?.send('works' satisfies DiskState, () => {});
+      void exited.then(() => resolve(null));
+      member?.child.once('message', (message) => resolve(message as DiskReport));
+      this.#send(name, 'works');
     });
     if (report?.hasFailed === false) {
       this.#mayExit.delete(name);
@@ -395,7 +400,7 @@ export class StoreMembers {
     // A member with corrupted files does not exit after a disk failure, but asks its peers to approve a repair. Kill it
     // instead of waiting.
     if (this.#corrupted.has(name)) await this.kill(name);
-    else if (!(await resolvesInTime(this.#options.clock, waitForExit(child)))) {
+    else if (!(await resolvesInTime(this.#options.clock, exited))) {
       this.#violations.push(`${name} kept running after its disk failed`);
       await this.kill(name);
     }
@@ -403,7 +408,12 @@ export class StoreMembers {
   }
 
   signal(name: string, signal: NodeJS.Signals): void {
-    this.#processes.get(name)?.kill(signal);
+    this.#processes.get(name)?.signal(signal);
+  }
+
+  /** Sends a fault to a member's preload.ts. A member that has exited ignores it. */
+  #send(name: string, fault: number | DiskState | DiskLimit): void {
+    this.#processes.get(name)?.child.send(fault, () => {});
   }
 
   /** Starts a re-added member with an empty data directory. */
@@ -433,9 +443,4 @@ export class StoreMembers {
     this.links.close();
     this.#removeData();
   }
-}
-
-async function waitForExit(child: ChildProcess | undefined): Promise<void> {
-  if (child === undefined || child.exitCode !== null || child.signalCode !== null) return;
-  await new Promise((resolve) => child.once('exit', resolve));
 }

@@ -34,7 +34,7 @@ test('the store test fails immediately, with the reason, if the store program ca
   assert.equal(status, 254, stderr);
   assert.match(
     stderr,
-    /n\d exited unexpectedly \(3\): see n\d\.log in store.*\n.*: no such cluster/,
+    /n\d exited with status 3, which no fault explains: see n\d\.log in store.*\n.*: no such cluster/,
   );
 });
 

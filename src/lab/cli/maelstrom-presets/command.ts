@@ -4,6 +4,7 @@ import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { UsageError } from '../../../cli/exit-status.ts';
+import type { Command } from '../../run/process/subprocess.ts';
 import type { Environment } from './installation.ts';
 import type { Preset } from './preset.ts';
 import type { Selection } from './selection.ts';
@@ -12,12 +13,6 @@ const repository = fileURLToPath(new URL('../../../../../', import.meta.url));
 
 /** The path of the raftwright CLI. `bin/` is next to `maelstrom/` in every installation. */
 export const raftwright: string = join(repository, 'bin', 'raftwright');
-
-export interface Command {
-  readonly file: string;
-  readonly args: readonly string[];
-  readonly env: Environment;
-}
 
 /** Returns a preset's flags, followed by the user's overrides. */
 export function flagsOf(preset: Preset, { extraFlags }: Selection): readonly string[] {

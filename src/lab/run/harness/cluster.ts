@@ -186,7 +186,7 @@ export class Cluster implements Processes {
     return this.#members.filter(predicate);
   }
 
-  /** Kills all node processes when the harness exits. Paused nodes would otherwise outlive it. */
+  /** Kills all node processes when the harness exits. They would otherwise outlive it. */
   readonly #killAllOnExit = (): void => {
     for (const { process } of this.#members) process.kill();
   };
@@ -245,7 +245,7 @@ export class Cluster implements Processes {
           advice: adviceOn(line),
         }),
       onTrailingText: (text) => this.#options.onTrailingText?.(name, text),
-      onCrash: (exitReason) => this.#handleCrash(name, exitReason),
+      onCrash: (exit) => this.#handleCrash(name, exit),
       onStderrLine: (line) => onStderrLine(name, line),
       onRead,
     });
@@ -265,16 +265,16 @@ ${output}`),
     );
   }
 
-  #handleCrash(name: string, exitReason: string): void {
+  #handleCrash(name: string, exit: string): void {
     const member = this.#members.find((it) => it.name === name);
     if (member === undefined || this.#options.interrupt?.aborted) return;
     const { process, client } = member;
-    const what = process.pid === undefined ? 'could not be started' : 'exited unexpectedly';
     const startProblem = client.isWaiting ? diagnoseExecutable(this.#options.bin) : null;
     const why = startProblem === null ? '' : `${startProblem}\n`;
     const output = describeStdout(process.recentOutput) + describeStderr(process.recentOutput);
-    const shownOutput = process.pid === undefined ? '' : output;
-    this.#fail(new ClusterFailure(`node ${name} ${what}: ${exitReason}\n${why}${shownOutput}`));
+    const hasStarted = process.pid !== undefined;
+    const what = hasStarted ? `${exit} before the end of the run` : exit;
+    this.#fail(new ClusterFailure(`node ${name} ${what}\n${why}${hasStarted ? output : ''}`));
   }
 
   /** Explains to the user why a node has not answered a request. */

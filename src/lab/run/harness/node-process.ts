@@ -3,13 +3,13 @@
  * under Maelstrom.
  */
 
-import { type ChildProcessWithoutNullStreams, spawn } from 'node:child_process';
-import { createWriteStream, type WriteStream } from 'node:fs';
+import { createWriteStream } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { type Json, parseJson } from '../../../machine/json.ts';
 import { type Line, LineReader } from '../../../maelstrom/lines.ts';
 import type { MaelstromMessage } from '../../../maelstrom/message.ts';
 import { type Envelope, ReceiverGone } from '../../model/network/maelstrom-network.ts';
+import { type Pipes, readLines, Subprocess } from '../process/subprocess.ts';
 import { envelopeProblem } from './envelope-check.ts';
 import { textOf } from './envelope-text.ts';
 import type { RecentOutput } from './unanswered.ts';
@@ -35,8 +35,8 @@ export interface NodeProcessOptions {
   readonly onBadLine: (problem: string, line: string, isLate: boolean) => void;
   /** Called with any extra text that follows the first message on a line. That text is ignored. */
   readonly onTrailingText: (text: string) => void;
-  /** Called when the process exits unexpectedly. */
-  readonly onCrash: (exitReason: string) => void;
+  /** Called when the process exits unexpectedly, with a description such as `exited with status 3`. */
+  readonly onCrash: (exit: string) => void;
   readonly onStderrLine: (line: string) => void;
   /** Called with each chunk of stdout. Reading pauses until `done` is called. */
   readonly onRead?: ((chunk: Buffer, done: () => void) => void) | undefined;
@@ -56,8 +56,8 @@ const pausedBufferBytes = 1024 * 1024;
 
 export class NodeProcess {
   readonly #options: NodeProcessOptions;
-  readonly #child: ChildProcessWithoutNullStreams;
-  readonly #log: WriteStream;
+  readonly #process: Subprocess;
+  readonly #pipes: Pipes;
   readonly #output: LineReader;
   readonly #lastStdout: string[] = [];
   readonly #lastStderr: string[] = [];
@@ -71,26 +71,19 @@ export class NodeProcess {
 
   constructor(options: NodeProcessOptions) {
     this.#options = options;
-    this.#log = createWriteStream(options.logFile, { flags: 'a' });
     const env = { ...process.env, ...options.env };
-    this.#child = spawn(options.bin, options.args, { cwd: tmpdir(), stdio: 'pipe', env });
-    const { stdin, stdout, stderr } = this.#child;
-    stdin.on('error', () => {}); // the exit of the process is reported separately
+    this.#process = new Subprocess({ file: options.bin, args: options.args, cwd: tmpdir(), env });
+    this.#pipes = this.#process.pipes;
+    const { stdout, stderr } = this.#pipes;
     // An unfinished last line is not a message, because SIGKILL may have cut it short.
     this.#output = new LineReader(maxLineBytes, (line) => this.#handleStdoutLine(line));
     stdout.on('data', (chunk: Buffer) => this.#read(chunk));
-    const errors = new LineReader(maxLineBytes, (line) => this.#handleStderrLine(line));
-    stderr.on('data', (chunk: Buffer) => {
-      this.#log.write(chunk);
-      errors.push(chunk);
-    });
-    stderr.on('end', () => errors.end());
-    this.ended = new Promise((resolve) => {
-      this.#child.on('error', (error) => this.#reportCrash(error.message));
-      this.#child.on('close', (code, signal) => {
-        this.#reportCrash(signal === null ? `exit status ${code}` : `signal ${signal}`);
-        this.#log.end(resolve);
-      });
+    const log = createWriteStream(options.logFile, { flags: 'a' });
+    stderr.on('data', (chunk: Buffer) => log.write(chunk));
+    readLines(stderr, maxLineBytes, (line) => this.#handleStderrLine(line));
+    this.ended = this.#process.closed.then(({ description }) => {
+      if (!this.#isKilled) options.onCrash(description);
+      return new Promise((resolve) => log.end(resolve));
     });
   }
 
@@ -102,7 +95,7 @@ export class NodeProcess {
   }
 
   #writeLines(): void {
-    const { stdin } = this.#child;
+    const { stdin } = this.#pipes;
     if (stdin.writable) stdin.write(Buffer.from(this.#lines));
     this.#lines = '';
   }
@@ -113,51 +106,45 @@ export class NodeProcess {
   }
 
   get pid(): number | undefined {
-    return this.#child.pid;
+    return this.#process.child.pid;
   }
 
   /** Whether the node can accept another message. False while it is paused and its input queue is full. */
   get canAccept(): boolean {
-    const waiting = this.#lines.length + this.#child.stdin.writableLength;
+    const waiting = this.#lines.length + this.#pipes.stdin.writableLength;
     return !this.#isPaused || waiting < pausedBufferBytes;
   }
 
   /** Pauses the process with SIGSTOP, which it cannot catch. */
   pause(): void {
     this.#isPaused = true;
-    this.#child.kill('SIGSTOP');
+    this.#process.signal('SIGSTOP');
   }
 
   resume(): void {
     this.#isPaused = false;
-    this.#child.kill('SIGCONT');
+    this.#process.signal('SIGCONT');
   }
 
   /** Kills the process with SIGKILL, even if it is paused. Messages that it has already printed are still delivered. */
   kill(): void {
     this.#isKilled = true;
-    this.#child.kill('SIGKILL');
+    this.#process.kill();
   }
 
   /** Sends SIGKILL at the end of the run; later output is ignored. */
   stop(): Promise<void> {
     this.#isSilenced = true;
     this.kill();
-    this.#child.stdout.resume();
+    this.#pipes.stdout.resume();
     return this.ended;
-  }
-
-  #reportCrash(exitReason: string): void {
-    if (this.#isKilled) return;
-    this.#isKilled = true;
-    this.#options.onCrash(exitReason);
   }
 
   #read(chunk: Buffer): void {
     const { onRead } = this.#options;
     this.#output.push(chunk);
     if (onRead === undefined || this.#isSilenced) return;
-    const { stdout } = this.#child;
+    const { stdout } = this.#pipes;
     stdout.pause();
     onRead(chunk, () => stdout.resume());
   }

@@ -1,7 +1,5 @@
 /** Runs one process of the student's program, with limits on its response time and output. */
 
-import { type ChildProcessWithoutNullStreams, spawn, spawnSync } from 'node:child_process';
-import { isWindows } from '../../../common/is-windows.ts';
 import { type Line, LineReader } from '../../../maelstrom/lines.ts';
 import type { Cancel, Clock } from '../../../replica/index.ts';
 import type { Message } from '../../check/wire/violation.ts';
@@ -9,15 +7,8 @@ import { RuleViolation } from '../../check/wire/violation.ts';
 import { excerpt, violationInLine } from '../../check/wire/wire-line.ts';
 import * as rules from '../../check/wire/wire-rules.ts';
 import { WireValidator } from '../../check/wire/wire-validator.ts';
+import { type Command, readLines, Subprocess } from '../../run/process/subprocess.ts';
 import type { NodeProcess } from './program.ts';
-
-/** How to start a program. */
-export interface Command {
-  readonly file: string;
-  readonly args: readonly string[];
-  /** Whether `file` is a shell command line. */
-  readonly shell?: boolean;
-}
 
 export interface ProcessOptions {
   readonly command: Command;
@@ -62,12 +53,10 @@ interface Delivery {
 
 export class ChildProcess implements NodeProcess {
   readonly #options: ProcessOptions;
-  readonly #child: ChildProcessWithoutNullStreams;
+  readonly #process: Subprocess;
   readonly #wire = new WireValidator();
   readonly #lines = new LineReader(maxLineBytes, (line) => this.#onLine(line));
   readonly #cancelTimer: Cancel;
-  /** Resolves when the process has exited. */
-  readonly #exited: Promise<void>;
   #name = 'the node';
   #delivery: Delivery | null = null;
   /** The output so far for the current input message. */
@@ -91,31 +80,18 @@ export class ChildProcess implements NodeProcess {
 
   constructor(options: ProcessOptions) {
     this.#options = options;
-    const { file, args, shell = false } = options.command;
-    // A process group lets the grader kill the node with its children. On Windows, `detached` would open a window.
-    this.#child = spawn(file, args, { stdio: 'pipe', detached: !isWindows(), shell, env });
-    const { stdin, stdout, stderr } = this.#child;
-    stdin.on('error', () => {}); // the exit handler reports the failure
+    this.#process = new Subprocess({ ...options.command, env });
+    const { stdout, stderr } = this.#process.pipes;
     stdout.on('data', (chunk: Buffer) => this.#onStdout(chunk));
     stderr.on('data', (chunk: Buffer) => this.#onStderr(chunk));
     const { onStderr } = options;
-    if (onStderr !== null) {
-      const lines = new LineReader(keptStderrBytes, ({ text }) => onStderr(this.#name, text));
-      stderr.on('data', (chunk: Buffer) => lines.push(chunk)).on('end', () => lines.end());
-    }
-    this.#exited = new Promise((resolve) => {
-      const onExit = (description: string): void => {
-        this.kill();
-        this.#exitDescription = description;
-        this.#waitedSeconds = 0;
-        resolve();
-      };
-      this.#child.on('error', (error) => onExit(`could not be started (${error.message})`));
-      this.#child.on('exit', (status, signal) =>
-        onExit(signal === null ? `exited with status ${status}` : `was killed by ${signal}`),
-      );
+    if (onStderr !== null)
+      readLines(stderr, keptStderrBytes, ({ text }) => onStderr(this.#name, text));
+    void this.#process.exited.then(({ description }) => {
+      this.#exitDescription = description;
+      this.#waitedSeconds = 0;
     });
-    this.#child.on('close', () => this.#failOnExitOrHang());
+    void this.#process.closed.then(() => this.#failOnExitOrHang());
     this.#cancelTimer = options.clock.every(1000, () => this.#onSecond());
   }
 
@@ -132,43 +108,22 @@ export class ChildProcess implements NodeProcess {
       text += `${JSON.stringify(message)}\n${JSON.stringify(sync)}\n`;
     }
     this.#stderrBytes = 0;
-    this.#child.stdin.write(text);
+    this.#process.pipes.stdin.write(text);
     return new Promise((resolve, reject) => {
       this.#delivery = { messages, outputs: [], resolve, reject };
     });
   }
 
   /** Kills the process. The promise of a pending delivery never settles. */
-  stop(): Promise<void> {
-    this.kill();
+  async stop(): Promise<void> {
+    // Saves time on Windows: the subprocesses of an idle node exit by themselves when their stdin closes.
+    if (this.#delivery === null) this.#process.signal('SIGKILL');
+    else this.#process.kill();
     this.#isStopped = true;
     this.#cancelTimer();
     // Close the pipes explicitly: a subprocess that left the process group survives the kill and may keep them open.
-    for (const pipe of this.#child.stdio) pipe?.destroy();
-    return this.#exited;
-  }
-
-  /** Kills the process and its children. */
-  kill(): void {
-    const { pid } = this.#child;
-    // Do not signal a process that has exited, because its PID may have been reused.
-    if (pid === undefined || this.#exitDescription !== null) return;
-    if (isWindows()) return this.#killOnWindows(pid);
-    try {
-      process.kill(-pid, 'SIGKILL');
-    } catch {
-      // All processes in the group have already exited.
-    }
-  }
-
-  /**
-   * Kills the node on Windows. Runs the slow `taskkill` on the process tree only if the node is handling a message. An
-   * idle node's subprocesses exit by themselves when their stdin closes.
-   */
-  #killOnWindows(pid: number): void {
-    if (this.#child.exitCode !== null || this.#child.killed) return;
-    if (this.#delivery !== null) spawnSync('taskkill', ['/pid', `${pid}`, '/t', '/f']);
-    this.#child.kill('SIGKILL');
+    for (const pipe of this.#process.child.stdio) pipe?.destroy();
+    await this.#process.exited;
   }
 
   #fail(violation: RuleViolation): void {
@@ -275,7 +230,7 @@ export class ChildProcess implements NodeProcess {
       // Close stdin to diagnose the hang: the program may then flush buffered output, exit, or remain stuck.
       this.#hang = { unfinished: this.#lines.unfinished, isFlushed: false };
       this.#waitedSeconds = 0;
-      this.#child.stdin.end();
+      this.#process.pipes.stdin.end();
     } else if (waited === slowSeconds + 1) this.#options.onSlow(this.#name);
   }
 

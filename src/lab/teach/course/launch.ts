@@ -6,7 +6,7 @@ import { basename, dirname, extname, join, resolve } from 'node:path';
 import { isWindows } from '../../../common/is-windows.ts';
 import { shellQuote } from '../../../common/shell-quote.ts';
 import { diagnoseExecutable } from '../../run/harness/diagnose-executable.ts';
-import type { Command } from './child-process.ts';
+import type { Command } from '../../run/process/subprocess.ts';
 import { packageFile, pagePath } from './files.ts';
 import {
   commandOf,

@@ -5,7 +5,7 @@ import { existsSync, statSync } from 'node:fs';
 import { basename, delimiter, resolve } from 'node:path';
 import { isWindows } from '../../../common/is-windows.ts';
 import { shellQuote } from '../../../common/shell-quote.ts';
-import type { Command } from './child-process.ts';
+import type { Command } from '../../run/process/subprocess.ts';
 
 /** The program cannot be started. The message says why, and what to do. */
 export class LaunchError extends Error {

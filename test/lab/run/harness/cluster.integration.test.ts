@@ -254,15 +254,15 @@ test('cluster startup fails immediately if a node exits or prints an invalid lin
   );
   assert.match(
     await failureOf('#!/bin/sh\nprintf "usage: node"; exit 3\n', isNever),
-    /exited unexpectedly: exit status 3\nIts last lines on stdout:\n {2}usage: node\nIt printed nothing/,
+    /exited with status 3 before the end of the run\nIts last lines on stdout:\n {2}usage: node\nIt printed nothing/,
   );
   assert.match(
     await failureOf('#!/opt/nowhere/sh\n', isNever),
-    /^node n1 could not be started: .*\n.*\/opt\/nowhere\/sh does not exist/,
+    /^node n1 could not be started \(.*\n.*\/opt\/nowhere\/sh does not exist/,
   );
   assert.match(
     await failureOf('#!/usr/bin/env node18\n', isNever),
-    /exit status 127\n.*node18 is not in PATH/,
+    /exited with status 127 .*\n.*node18 is not in PATH/,
   );
 });
 

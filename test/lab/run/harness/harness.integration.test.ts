@@ -177,10 +177,10 @@ test('a node that exits aborts the run, and its last output is shown', async () 
   const flags = ['--node-count', '2', '--time-limit', '20', '--rate', '100'];
   const ended = await runHarnessUntil(nodeProgram('protocol-errors'), flags, ['crash']);
   assert.equal(ended.status, 255, ended.stdout);
-  assert.match(ended.stdout, /node n1 exited unexpectedly: exit status 3/);
+  assert.match(ended.stdout, /node n1 exited with status 3 before the end of the run/);
   assert.match(ended.stdout, /about to divide by zero/);
   const report = /^report up to the failure: (.*)$/m.exec(ended.stdout)?.[1] ?? '';
-  assert.match(readFileSync(report, 'utf8'), /node n1 exited unexpectedly/);
+  assert.match(readFileSync(report, 'utf8'), /node n1 exited with status 3/);
 });
 
 test('a node that rejects init aborts the run', async () => {

@@ -1,7 +1,7 @@
 /** Tests the harness with kill and pause faults: the bugs that it detects, and how it cleans up. */
 
 import assert from 'node:assert/strict';
-import { existsSync, mkdtempSync, readdirSync, readFileSync } from 'node:fs';
+import { existsSync, mkdtempSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { readTrace } from '../../../observe/trace/read-trace.ts';
@@ -153,9 +153,45 @@ test('interrupting a run twice while a node is paused leaves no process behind',
   child.process.kill('SIGINT');
   child.process.kill('SIGTERM');
   const { stdout } = await child.ended;
-  const pids = [...stdout.matchAll(/: pid (\d+)/g)].map(([, pid]) => Number(pid));
+  const pids = nodePids(stdout);
   assert.equal(pids.length, 3, stdout);
   for (const pid of pids) await ended(pid);
+});
+
+/** Returns a script that starts a node without `exec`. The node keeps running when its stdin is closed. */
+function wrapperWithoutExec(): string {
+  const path = join(mkdtempSync(join(store, 'wrapper-')), 'node.sh');
+  const timer = '--import=data:text/javascript,setInterval(Date,1000)';
+  const line = `'${process.execPath}' '${timer}' '${nodeProgram('central-kv')}' "$@"`;
+  writeFileSync(path, `#!/bin/sh\n${line}\nexit\n`, { mode: 0o755 });
+  return path;
+}
+
+function startWrappedNode(flags: readonly string[]): Child {
+  const data = mkdtempSync(join(store, 'data-'));
+  return new Child(raftwright, [
+    ...['test', '--bin', wrapperWithoutExec(), '--store', store, '--node-count', '1'],
+    ...[...flags, '--log-stderr', '--', 'durable', data],
+  ]);
+}
+
+const nodePids = (stdout: string): number[] =>
+  [...stdout.matchAll(/: pid (\d+)/g)].map(([, pid]) => Number(pid));
+
+test('a node that a script starts without exec is killed, restarted, and stopped at the end', async () => {
+  const child = startWrappedNode(['--nemesis', 'kill', '--nemesis-interval', '0.5']);
+  await child.until(({ stdout }) => nodePids(stdout).length > 1);
+  child.process.kill('SIGINT');
+  const { stdout } = await child.ended;
+  assert.match(stdout, /report: /);
+  for (const pid of nodePids(stdout)) await ended(pid);
+});
+
+test('no node outlives a harness whose terminal is closed', async () => {
+  const child = startWrappedNode([]);
+  await child.until(({ stdout }) => nodePids(stdout).length > 0);
+  child.process.kill('SIGHUP');
+  for (const pid of nodePids((await child.ended).stdout)) await ended(pid);
 });
 
 test('two simultaneous signals, as sent by timeout(1), stop the run gracefully and write its results', async () => {

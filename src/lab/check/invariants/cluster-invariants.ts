@@ -15,6 +15,7 @@ import type { DurableLog } from './durable-log.ts';
 import { durableIndexOf } from './durable-quorum.ts';
 import { type LogEntry, NodeTracker } from './node-tracker.ts';
 import { isSameValue } from './same-value.ts';
+import { checkAgainstDisk } from './sent-message.ts';
 
 export type OnViolation = (rule: string, node: string, detail: string) => void;
 
@@ -179,32 +180,16 @@ export class ClusterInvariants {
   /** Called when a node sends a message. */
   sent(message: AnyMessage): void {
     const node = this.#node(message.from);
-    const { disk } = node;
-    switch (message.kind) {
-      case 'voteResponse':
-        if (message.granted) this.#recordVote(node, message.term, message.to);
-        break;
-      case 'appendResponse':
-        this.#expectDurableTerm(node, message.term);
-        if (message.result.kind === 'accepted')
-          this.#expectDurable(node, message.term, message.result.matchIndex);
-        break;
-      case 'heartbeatResponse':
-        this.#expectDurableTerm(node, message.term);
-        this.#expectDurable(node, message.term, message.matchIndex);
-        break;
-      case 'snapshotResponse':
-        this.#expectDurableTerm(node, message.term);
-        if (message.result.kind !== 'installed') break;
-        this.#expect(
-          disk.lastIndex >= message.snapshotIndex,
-          'acknowledged entries are durable',
-          node,
-        );
-        break;
-      default:
-        break;
-    }
+    if (message.kind === 'voteResponse' && message.granted)
+      this.#recordVote(node, message.term, message.to);
+    const { currentTerm, votedFor, lastIndex } = node.disk;
+    // By log matching, it is enough to compare the last entry.
+    const differenceUpTo = (index: number, term: number): number | null => {
+      const entry = term === node.term ? node.entryAt(index) : undefined;
+      return entry === undefined || node.disk.holds(index, entry.term) ? null : index;
+    };
+    const broken = checkAgainstDisk(message, { currentTerm, votedFor, lastIndex, differenceUpTo });
+    if (broken !== null) this.#onViolation(broken.rule, node.name, broken.detail);
   }
 
   #recordVote(node: NodeTracker, term: number, candidate: string): void {
@@ -217,41 +202,6 @@ export class ClusterInvariants {
       () => `in term ${term} the node votes for ${candidate}, but has already voted for ${earlier}`,
     );
     votes?.set(term, candidate);
-    if (candidate === node.name) return;
-    const { currentTerm, votedFor } = node.disk;
-    this.#expect(
-      currentTerm > term || (currentTerm === term && votedFor === candidate),
-      'a vote is durable before it is sent',
-      node,
-      () =>
-        `the node votes for ${candidate} in term ${term}, but its disk has term/vote ${currentTerm}/${votedFor}`,
-    );
-  }
-
-  #expectDurableTerm(node: NodeTracker, term: number): void {
-    this.#expect(
-      node.disk.currentTerm >= term,
-      'a term is durable before the node responds in it',
-      node,
-    );
-  }
-
-  /**
-   * Checks that the entries a follower acknowledges are on its disk. Skips replies from an older term, because the log
-   * may have been truncated since.
-   */
-  #expectDurable(node: NodeTracker, messageTerm: number, index: number): void {
-    if (messageTerm < node.disk.currentTerm) return;
-    const term = messageTerm === node.term ? node.entryAt(index)?.term : undefined;
-    const isDurable =
-      index <= node.disk.lastIndex && (term === undefined || node.disk.holds(index, term));
-    this.#expect(
-      isDurable,
-      'acknowledged entries are durable',
-      node,
-      () =>
-        `the node acknowledges index ${index}, but its log on disk ends at ${node.disk.lastIndex}`,
-    );
   }
 
   #checkLog(node: NodeTracker, view: RaftView): void {

@@ -1,6 +1,7 @@
 /**
  * Tracks the safety-relevant state on a node's disk: the current term, the vote, and each log entry's term. It is built
- * from the writes that reach the disk, independently of the storage implementation.
+ * from the writes that reach the disk, independently of the storage implementation and of the specification's
+ * model of a disk, so that it can cross-check both.
  */
 
 import type { StoreWrite } from '../../../persistence/log-store.ts';

@@ -1,6 +1,8 @@
 /**
  * Checks the safety properties of Figure 3 on the messages between nodes. A violation appears here long before a client
  * notices it. Each check holds for every correct Raft, regardless of its internal design.
+ *
+ * `ClusterInvariants` reads the memory and the disks of this project's core. This checker is for other people's programs.
  */
 
 import { type Journal, type RecordedMessage, ViolationWithEvidence } from './journal.ts';

@@ -1,10 +1,7 @@
-/**
- * Checks that a node's messages agree with its disk at the time of sending, because everything
- * that others rely on must survive a crash. (Paper, Figure 2: "updated on stable storage before
- * responding to RPCs")
- */
+/** Checks that a node's messages, and what its core considers durable, agree with its disk. */
 
 import type { Message, RaftView } from '../../../raft/index.ts';
+import { checkAgainstDisk } from '../../check/invariants/sent-message.ts';
 import { type Disk, lastIndexOnDisk } from './disk.ts';
 import { firstDifference, summarizeLog } from './entry-key.ts';
 
@@ -32,73 +29,22 @@ export function checkSentMessage(
   disk: Disk,
   sentVote: SentVote | null,
 ): SentVote | null {
-  const { term, from } = message;
-  const { currentTerm } = disk.hardState;
-  switch (message.kind) {
-    case 'voteResponse':
-      if (!message.granted) return sentVote;
-      checkVote({ term, candidate: message.to }, from, disk, sentVote);
-      return { term, candidate: message.to };
-    case 'appendResponse':
-      if (message.result.kind !== 'accepted') break;
-      checkAcknowledged(from, message.result.matchIndex, term, view, disk);
-      break;
-    case 'heartbeatResponse':
-      checkAcknowledged(from, message.matchIndex, term, view, disk);
-      break;
-    case 'snapshotResponse':
-      if (message.result.kind !== 'installed') break;
-      checkAcknowledged(from, message.snapshotIndex, term, view, disk);
-      break;
-    default:
-      return sentVote;
-  }
-  if (currentTerm < term) {
-    throw new ViolationError(
-      'the term is persisted before the node responds in that term',
-      `${from} responds in term ${term}, but its disk has term ${currentTerm}`,
-    );
-  }
-  return sentVote;
-}
-
-function checkVote(vote: SentVote, from: string, disk: Disk, sentVote: SentVote | null): void {
-  const { term, candidate } = vote;
-  const { currentTerm, votedFor } = disk.hardState;
-  if (sentVote?.term === term && sentVote.candidate !== candidate) {
+  const { from, to, term } = message;
+  const isVote = message.kind === 'voteResponse' && message.granted;
+  if (isVote && sentVote?.term === term && sentVote.candidate !== to) {
     throw new ViolationError(
       'one vote per term',
-      `${from} votes for ${sentVote.candidate} and for ${candidate} in term ${term}`,
+      `${from} votes for ${sentVote.candidate} and for ${to} in term ${term}`,
     );
   }
-  if (currentTerm < term || (currentTerm === term && votedFor !== candidate)) {
-    throw new ViolationError(
-      'a vote is persisted before it is sent',
-      `${from} votes for ${candidate} in term ${term}; ${describeHardState(disk)}`,
-    );
-  }
-}
-
-function describeHardState({ hardState }: Disk): string {
-  return `its disk has ${JSON.stringify(hardState)}`;
-}
-
-function checkAcknowledged(
-  from: string,
-  matchIndex: number,
-  term: number,
-  view: RaftView,
-  disk: Disk,
-): void {
-  const isMissingEntries = lastIndexOnDisk(disk) < matchIndex && disk.hardState.currentTerm <= term;
-  const difference = term === view.currentTerm ? differenceOf(view, disk, matchIndex) : null;
-  if (!isMissingEntries && difference === null) return;
-  throw new ViolationError(
-    'entries are durable before they are acknowledged',
-    isMissingEntries
-      ? `${from} acknowledges index ${matchIndex}, but its log on disk ends at ${lastIndexOnDisk(disk)}`
-      : `${from} acknowledges index ${matchIndex}, but its disk has a different entry at ${difference}`,
-  );
+  const broken = checkAgainstDisk(message, {
+    currentTerm: disk.hardState.currentTerm,
+    votedFor: disk.hardState.votedFor,
+    lastIndex: lastIndexOnDisk(disk),
+    differenceUpTo: (index) => (term === view.currentTerm ? differenceOf(view, disk, index) : null),
+  });
+  if (broken !== null) throw new ViolationError(broken.rule, `${from}: ${broken.detail}`);
+  return isVote ? { term, candidate: to } : sentVote;
 }
 
 function differenceOf(view: RaftView, disk: Disk, last: number): number | null {
@@ -127,7 +73,7 @@ export function checkDisk(view: RaftView, disk: Disk): void {
   if (durableHardState.currentTerm !== currentTerm || durableHardState.votedFor !== votedFor) {
     throw new ViolationError(
       'state that the core considers durable is on disk',
-      `${view.id} considers ${JSON.stringify(durableHardState)} durable; ${describeHardState(disk)}`,
+      `${view.id} considers ${JSON.stringify(durableHardState)} durable; its disk has ${JSON.stringify(disk.hardState)}`,
     );
   }
 }

@@ -95,7 +95,7 @@ single-member cluster at http://127.0.0.1:2379 with its data in ./raftwright.dat
   --version                      print the etcd API version and the raftwright version
 
 Defaults are in parentheses. Each flag has an environment variable, such as ETCD_DATA_DIR for --data-dir.
-docs/store/configuration.md lists all etcd flags.
+Other flags of etcd are accepted too: docs/store/configuration.md says which are ignored or refused.
 `;
 
 export async function serveCommand(args: readonly string[]): Promise<number> {

@@ -44,15 +44,28 @@ export function inferLeaders(traced: TracedCluster): readonly TimedLeader[] | nu
     : null;
 }
 
-/** Returns the summary line for `--isolate-leader`: which leader was isolated, and which node replaced it. */
+/**
+ * Returns the summary line for `--isolate-leader`: which leader was isolated, and which node replaced it.
+ *
+ * @param hasPendingFaults whether the faults of `--nemesis` were still waiting for the isolation when the run ended
+ */
 export function describeFailover(
+  isolated: TimedLeader | null,
+  leaders: readonly TimedLeader[] | null,
+  hasPendingFaults = false,
+): string {
+  const text = describeIsolation(isolated, leaders);
+  return hasPendingFaults ? `${text}. The faults of --nemesis had not begun` : text;
+}
+
+function describeIsolation(
   isolated: TimedLeader | null,
   leaders: readonly TimedLeader[] | null,
 ): string {
   if (leaders === null) {
     return 'no failover observed: --isolate-leader needs a known message format, or a readable trace of roles from the node program; see docs/testing/harness.md';
   }
-  if (isolated === null) return 'no failover observed: the run ended before a leader was isolated';
+  if (isolated === null) return 'no failover observed: no leader was known in time to isolate it';
   const at = ({ fromMs }: TimedLeader): string => `at ${(fromMs / 1000).toFixed(2)} s`;
   const isolation = `${isolated.node}, the leader of term ${isolated.term}, was isolated ${at(isolated)}`;
   const successor = successorOf(isolated, leaders);

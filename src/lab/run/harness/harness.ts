@@ -98,6 +98,7 @@ class Harness {
   #originMs: number;
   readonly #activeFaults: ActiveFaults;
   #isolatedLeader: TimedLeader | null = null;
+  #hasStartedNemesis = false;
   /** Infers the nodes' states from their messages while the test runs. Used only with `play` and `isolateLeader`. */
   readonly #traced: TracedCluster;
   #play: Play | null = null;
@@ -306,7 +307,10 @@ class Harness {
       network: this.#network,
       nodes: this.#options.nodes,
       leaders: () =>
-        readLeaders(this.#directory.file(nodeTracesName)) ?? inferLeaders(this.#traced),
+        readLeaders(this.#directory.file(nodeTracesName)) ??
+        inferLeaders(this.#traced) ??
+        // Nodes that are silent may still be waiting for their first election timeout.
+        (this.#trace.counts.servers === 0 ? [] : null),
       onEvent: (event) => this.#recordFaultEvent(event),
       onIsolated: ({ node, term }) => {
         this.#isolatedLeader = { node, term, fromMs: this.#elapsedMs };
@@ -317,6 +321,7 @@ class Harness {
 
   #startNemesis(): Cancel {
     const { nodes, faults, nemesisIntervalSeconds, seed } = this.#options;
+    this.#hasStartedNemesis = true;
     return startNemesis({
       clock: this.#clock,
       kinds: faults,
@@ -448,6 +453,7 @@ class Harness {
         ? describeFailover(
             this.#isolatedLeader,
             readLeaders(directory) ?? inferLeaders(this.#traced),
+            options.faults.length > 0 && !this.#hasStartedNemesis,
           )
         : null;
     return {

@@ -45,6 +45,13 @@ test('--isolate-leader infers the leader of a course solution, and the report sh
   assert.match(readFileSync(join(resultsOf(ended), 'report.html'), 'utf8'), /"role":"leader"/);
 });
 
+test('--isolate-leader waits for a first election that begins late', async () => {
+  const flags = '--node-count 3 --time-limit 9 --rate 100 --isolate-leader'.split(' ');
+  const program = nodeProgram('late-election');
+  const { stdout } = await runHarnessUntil(program, flags, [], exercised(failover));
+  assert.match(stdout, failover);
+});
+
 test('--isolate-leader reports no failover if the node program does not reveal its Raft role', async () => {
   const flags = '--node-count 3 --time-limit 3 --isolate-leader'.split(' ');
   const { stdout } = await runHarnessUntil(nodeProgram('central'), flags, [], () => true);
@@ -54,7 +61,8 @@ test('--isolate-leader reports no failover if the node program does not reveal i
 
 test('--isolate-leader reports no failover if the run ends before the leader is isolated or replaced', () => {
   const leader = { node: 'n0', term: 1, fromMs: 2000 };
-  assert.match(describeFailover(null, [leader]), /^no failover .* before a leader was isolated/);
+  assert.match(describeFailover(null, [leader]), /^no failover .* no leader was known in time/);
+  assert.match(describeFailover(null, [], true), /The faults of --nemesis had not begun$/);
   assert.match(
     describeFailover(leader, [leader]),
     /^no failover .* n0, .* no other node took over/,

@@ -20,7 +20,24 @@ const head = `# Mutation tests
 Each *seeded bug* is a bug that a Raft implementation had, or could easily have. It changes one place in
 this project's source, and some test must detect it, so the results measure how good the tests are.
 \`make deep\` runs the tests that are known to detect each bug. \`make museum\` runs every kind of test,
-called a *detector*, on every bug. The runner selects bugs with \`--exhibits\` and detectors with \`--nets\`.
+called a *detector*, on every bug, which takes about two hours on two cores. To run it in parts, select bugs with
+\`ARGS='--exhibits 3,36'\`, or detectors with \`--nets\`.
+`;
+
+const howToAdd = `## Add a seeded bug
+
+1. Add the bug to a file in \`test/search/museum/bugs\`: a number, a one-sentence description, the current source code without its
+   comments, and its replacement. Choose the subtlest change: the bug should have no effect in a cluster without faults.
+2. Set \`caughtBy\` to a test that detects the bug directly: a scenario (\`reads/reads-share-one-heartbeat-round\`), a test
+   (\`raft/reads.test: its name\`), or, for the file store, \`crash\`, \`kill\`, \`rot\` or \`cut\` of
+   \`test/persistence/file-store-cases.ts\`. Write one if there is none.
+3. \`make museum ARGS='--exhibits 51'\` runs all detectors on bug 51, and updates this page and \`record.json\`. With \`--quick\`,
+   it runs only that test. Then run \`make guide\`.
+
+If \`make test\` reports that a seeded bug no longer matches the source, update the code that the bug quotes.
+
+A detector, in \`test/search/museum/detectors\`, takes a build directory, and returns the check that found the bug and the number
+of seeds needed. It must find nothing in an unmodified build.
 `;
 
 export function renderPage(
@@ -50,6 +67,7 @@ export function renderPage(
     `## The networked store\n\n${table(others.filter(({ file }) => isServerFile(file)))}\n`,
     `## Identity\n\n${table(others.filter(({ file }) => isIdentityFile(file)))}\n`,
     `## Causes and consequences\n\n${seededBugs.map(describeBug).join('\n')}\n`,
+    howToAdd,
   ].join('\n');
 }
 

@@ -1,4 +1,4 @@
-/** The parts of `make deep`. Each test file belongs to exactly one. docs/CONTRIBUTING.md has their times. */
+/** The parts of `make deep`. Each test file belongs to exactly one. test/README.md has their times. */
 
 /** A file belongs to the first part whose pattern matches its path below test/. */
 const patterns = {

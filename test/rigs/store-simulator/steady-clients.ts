@@ -90,10 +90,11 @@ export class SteadyClients {
    */
   async keepLease(leases: LeaseCalls, id: bigint, isLong: boolean): Promise<void> {
     const ttl = Math.max(2, Math.ceil((2 * this.#responseLimitMs) / 1000));
-    await this.expectSuccess('a grant', 0, leases.grant(this.root, id, isLong ? 600 : ttl));
     // Allow extra time to renew a long lease. The renewal waits for its log entry to commit, for up to one second or
     // for two round trips.
     const loggingMs = isLong ? 1000 + this.#responseLimitMs : 0;
+    // A grant with a chosen ID ends with a renewal: see `confirmGrant`.
+    await this.expectSuccess('a grant', loggingMs, leases.grant(this.root, id, isLong ? 600 : ttl));
     // etcd's clients renew after a third of the TTL.
     this.#repeat((1000 * ttl) / 3, () =>
       this.expectSuccess('a renewal', loggingMs, leases.renew(this.root, id)),

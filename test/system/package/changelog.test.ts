@@ -25,13 +25,13 @@ test("the changelog starts with the package's version, and each older version na
   assert.equal(older.at(-1), '0.1.0 (commit 020f429)');
 });
 
-test('the newest changelog version is short, and lists the corrections of each product first', () => {
+test('the newest changelog version is short, begins with its upgrade steps, and lists the corrections of each product first', () => {
   const kinds = ['Fixed', 'Added', 'Changed'];
   const body = versions[0]?.body ?? '';
   assert.ok(body.split('\n').length <= 80);
-  const sections = sectionsOf(body, '###').filter((it) => it.title !== 'Security');
-  assert.equal(sections.shift()?.title, 'Upgrade');
-  for (const product of sections) {
+  const [first, ...sections] = sectionsOf(body, '###');
+  assert.equal(first?.title, 'Upgrade');
+  for (const product of sections.filter(({ title }) => title !== 'Security')) {
     const found = product.body.split('\n').map((line) => /^- (\w+): /.exec(line)?.[1]);
     const sorted = kinds.flatMap((kind) => found.filter((it) => it === kind));
     assert.deepEqual(found, sorted, product.title);

@@ -1,4 +1,4 @@
-/** A preload that makes Node.js on Linux behave as on macOS, in the ways that docs/CONTRIBUTING.md lists. */
+/** A preload that makes Node.js on Linux behave as on macOS, in the ways that README.md lists. */
 
 const dns = require('node:dns');
 const fs = require('node:fs');

@@ -198,7 +198,7 @@ function memoryInUse(): Pick<NodeSample, 'residentBytes' | 'heapBytes'> {
 }
 
 /** Returns the index range of each recent term in the log. Terms never decrease, which allows a binary search. */
-function termRunsOf({ entries, baseIndex }: RaftView['log']): TermRun[] {
+export function termRunsOf({ entries, baseIndex }: RaftView['log']): TermRun[] {
   const runs: TermRun[] = [];
   for (let end = entries.length; end > 0 && runs.length < maxTerms;) {
     const term = entries[end - 1]?.term ?? 0;

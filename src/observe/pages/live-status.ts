@@ -5,6 +5,7 @@
  */
 
 import type { RoleChangeReason, RoleKind } from '../../raft/index.ts';
+import type { TermRun } from '../samples/sample.ts';
 
 export interface LiveStatus {
   /** This node's name. */
@@ -32,6 +33,8 @@ export interface LiveStatus {
   /** All nodes that this node knows of, including itself, ordered by their position in the cluster's node list. */
   readonly members: readonly LiveMember[];
   readonly marks: LiveMarks;
+  /** The index range of each of the log's most recent terms, oldest first. */
+  readonly terms: readonly TermRun[];
   /** The replication progress of each peer. Empty unless this node is the leader. */
   readonly peers: readonly LivePeer[];
   /** The numbers of this node's proposals and reads that have not completed. */

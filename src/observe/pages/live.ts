@@ -5,6 +5,7 @@
 
 import { renderPage } from './page.ts';
 import { plotStyle } from './plot-style.ts';
+import { logKeys, logStyle } from './shown-log.ts';
 
 const roles = ['leader', 'follower', 'pre-candidate', 'candidate', 'learner', 'down'];
 
@@ -43,7 +44,7 @@ svg text.on.pre-candidate, svg text.on.candidate { fill: var(--on-bright); }
 .ranges button[aria-pressed=true] { border-color: var(--accent); color: var(--accent); }
 details { margin: .3rem 0; } summary { cursor: pointer; color: var(--soft); font-size: .9rem; }
 table { font-size: .9rem; } #changes :nth-child(n + 4) { text-align: left; }
-${plotStyle}
+${plotStyle}${logStyle}
 footer { margin: 2rem 0 1rem; font-size: .85rem; color: var(--soft); }
 `;
 
@@ -78,8 +79,9 @@ const body = `
 <div class="legend" id="roles"></div>
 <details><summary>The latest changes</summary><div class="scroll tall"><table id="changes"></table>
 </div></details></section>
-<section><h2>Logs</h2><svg id="marks" role="img" aria-label="Progress of each log"></svg>
-<div class="legend" id="kinds"></div>
+<section><h2>Logs</h2><div id="logs"></div>
+<p class="legend">${logKeys.terms}${logKeys.commitment}${logKeys.storage}${logKeys.compacted}${logKeys.progress}
+<span>a follower’s row on the leader’s page: the entries up to its match index, and the leader’s commit index</span></p>
 <details><summary>As a table</summary><div class="scroll"><table id="figures"></table></div></details>
 </section>
 <section><h2>Rates and latencies</h2><div class="plots" id="plots"></div></section>

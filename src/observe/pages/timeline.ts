@@ -67,7 +67,10 @@ export function faultClass(kind: string): string {
   return faultClasses.includes(kind) ? kind : 'other-fault';
 }
 
-/** The colour name for a node index or a term. Cycles through the eight colours that `momentStyle` defines. */
+/** The colour name for a node index or a term. Cycles through the eight colours that `theme` defines. */
 export function seriesColour(number: number): string {
   return `series-${number % 8}`;
 }
+
+/** The style that gives an element the colour of a term. */
+export const termStyle = (term: number): string => `--term: var(--${seriesColour(term)})`;

@@ -5,10 +5,10 @@ import { test } from 'node:test';
 import { guideAnchors } from '../../../src/observe/pages/cluster/events.ts';
 import { clusterHistory } from '../../../src/observe/pages/cluster/history.ts';
 import { inferTimeline } from '../../../src/observe/pages/cluster/inferred-timeline.ts';
-import { logColumns } from '../../../src/observe/pages/cluster/log-columns.ts';
-import { clusterAt } from '../../../src/observe/pages/cluster/moment.ts';
+import { clusterAt, logsOf } from '../../../src/observe/pages/cluster/moment.ts';
 import type { Reachability } from '../../../src/observe/pages/cluster/response-header.ts';
 import { renderGuide } from '../../../src/observe/pages/guide.ts';
+import { logColumns } from '../../../src/observe/pages/log-columns.ts';
 import type { NodeSample, SamplesByNode } from '../../../src/observe/samples/sample.ts';
 import { recordedSamples, recordedZeroMs, someSample } from '../samples/recorded.ts';
 
@@ -46,10 +46,11 @@ test("the cluster view marks a leader as deposed from its successor's election u
 });
 
 test('the log view gives a separate column to each entry at which a minority diverges, even in a long log', () => {
-  const columns = logColumns(recorded.at(9000), 1000);
+  const columns = logColumns(logsOf(recorded.at(9000)), 1000);
   const ranges = columns.map(({ firstIndex, lastIndex }) => `${firstIndex}-${lastIndex}`);
   assert.deepEqual(ranges.slice(0, 4), ['1-298', '299-299', '300-300', '301-315']);
-  for (const { x, width } of logColumns(recorded.at(9000), 40)) assert.ok(x + width < 40.001);
+  const narrow = logColumns(logsOf(recorded.at(9000)), 40);
+  assert.ok(narrow.reduce((sum, { width }) => sum + (width ?? Infinity), 0) < 40.001);
 });
 
 test('no follower is drawn ahead of its leader, even if its sample is newer', () => {

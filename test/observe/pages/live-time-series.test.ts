@@ -5,7 +5,6 @@ import { test } from 'node:test';
 import { Registry } from '../../../src/observe/metrics/registry.ts';
 import { textFormat } from '../../../src/observe/metrics/text-format.ts';
 import { parseMetrics } from '../../../src/observe/pages/browser/live/prometheus-text.ts';
-import { scaleOf } from '../../../src/observe/pages/browser/live/scale.ts';
 import { StatusHistory } from '../../../src/observe/pages/browser/live/status-history.ts';
 import {
   Line,
@@ -13,6 +12,7 @@ import {
   type Source,
 } from '../../../src/observe/pages/browser/live/time-series.ts';
 import type { LiveStatus } from '../../../src/observe/pages/live-status.ts';
+import { logColumns } from '../../../src/observe/pages/log-columns.ts';
 import { quantileOf } from '../../../src/observe/pages/quantile.ts';
 
 test('parseMetrics round-trips the Prometheus text format', () => {
@@ -116,14 +116,17 @@ test('a time series keeps only five minutes, however long the page is open', () 
   assert.equal(values.at(-1), 3 * maxPoints - 1);
 });
 
-test("the node page's log index axis covers all indexes, and its range rarely changes", () => {
-  for (const marks of [[0], [0, 0, 5], [1, 40], [1000, 1010], [17, 123_456], [5e8, 5e8 + 90]]) {
-    const { from, to } = scaleOf(marks);
-    assert.ok(from <= Math.min(...marks) && to > Math.max(...marks), `${marks}: ${from} to ${to}`);
-    assert.ok(Number.isInteger(from) && Number.isInteger(to));
-  }
-  const scales = Array.from({ length: 100 }, (_, n) => JSON.stringify(scaleOf([1000 + n])));
-  assert.ok(new Set(scales).size <= 22, `${new Set(scales).size} of 100`);
+test("the node page's log columns cover all indexes, and separate the entries whose status differs", () => {
+  const own = { lastIndex: 5e8 + 90, durableIndex: 5e8 + 60, commitIndex: 5e8, appliedIndex: 17 };
+  const progress = { leader: 'n0', matchIndex: 1000, nextIndex: 1100, mode: 'probe' };
+  const logs = [
+    { node: 'n0', role: 'leader', terms: [], ...own },
+    { node: 'n1', role: '', terms: [], lastIndex: 1000, commitIndex: 5e8, progress },
+  ];
+  assert.deepEqual(
+    logColumns(logs, 1000).map(({ lastIndex }) => lastIndex),
+    [17, 1000, 1099, 1100, 5e8, 5e8 + 60, 5e8 + 90],
+  );
 });
 
 const statusOf = (fields: Partial<LiveStatus>): LiveStatus =>

@@ -129,7 +129,7 @@ async function assertShowsState(leader: string): Promise<void> {
   );
   assert.equal(await page.evaluate(`document.querySelectorAll('#checks li.failed').length`), 0);
   for (const other of cluster.nodes.filter((node) => node !== leader)) {
-    assert.ok((await page.evaluate<string>(text('#marks'))).includes(other));
+    assert.ok((await page.evaluate<string>(text('#logs'))).includes(other));
     assert.ok((await page.evaluate<string>(text('#figures'))).includes(other));
   }
   assert.match(await page.evaluate(text('#changes')), /a majority voted for it/);
@@ -326,6 +326,7 @@ const extremeStatus: Omit<LiveStatus, 'checks'> = {
     snapshotIndex: 0,
     leaderCommit: 0,
   },
+  terms: [[7, 1, 123_456_789]],
   peers: Array.from({ length: 14 }, (_, n) => ({
     node: `a-rather-long-name-${n}`,
     mode: (['probe', 'replicate', 'snapshot'] as const)[n % 3] ?? 'probe',

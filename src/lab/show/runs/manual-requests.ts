@@ -2,8 +2,9 @@
 
 import type { ClusterEvent } from '../../../observe/pages/cluster/events.ts';
 import type { ClusterHistory } from '../../../observe/pages/cluster/history.ts';
-import { type EntryId, termAt } from '../../../observe/pages/cluster/moment.ts';
+import type { EntryId } from '../../../observe/pages/cluster/moment.ts';
 import { truncate } from '../../../observe/pages/format.ts';
+import { termAt } from '../../../observe/pages/shown-log.ts';
 import type { TraceEvent } from '../../../observe/trace/format.ts';
 import { tryParse } from '../../check/wire/wire-line.ts';
 import { isManualClient } from '../../model/workload/load.ts';
@@ -167,12 +168,13 @@ function statusOf({ index, term }: EntryId, states: ClusterHistory['states']): s
   const [state] = states
     .flatMap(
       (nodeStates) =>
-        nodeStates.findLast((it) => it.commitIndex >= index && termAt(it, index) !== undefined) ??
-        [],
+        nodeStates.findLast(
+          (it) => it.commitIndex >= index && termAt(it.log, index) !== undefined,
+        ) ?? [],
     )
     .sort((a, b) => b.term - a.term);
   if (state === undefined) return 'not committed';
-  const committedTerm = termAt(state, index);
+  const committedTerm = termAt(state.log, index);
   return committedTerm === term
     ? 'committed'
     : `lost; an entry of term ${committedTerm} is committed there`;

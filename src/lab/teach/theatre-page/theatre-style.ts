@@ -1,6 +1,8 @@
 /** The stylesheet of the theatre page. */
 
-export const theatreStyle = `
+import { logStyle } from '../../../observe/pages/shown-log.ts';
+
+export const theatreStyle: string = `${logStyle}
 :root { --shade: rgb(20 30 50 / .08); }
 @media (prefers-color-scheme: dark) { :root { --shade: rgb(0 0 0 / .35); } }
 html { overscroll-behavior-x: none; }
@@ -77,41 +79,11 @@ main { display: grid; grid-template-columns: minmax(0, 1fr) 25rem; gap: 1.1rem; 
 .sky { pointer-events: none; }
 .logs { flex: 0 1 auto; min-height: 6rem; max-height: 46%; overflow-y: auto; }
 .tools { font-size: .9rem; } .gap { flex: 1; }
-.log-table { display: grid; gap: 2px 0; width: max-content; min-width: 100%; padding-bottom: .2rem; }
-.log-row { display: grid; gap: 0 3px; align-items: center;
-  min-height: 2.1rem; grid-template-columns: 8.4rem repeat(var(--columns), 3.35rem); }
-.log-row.head { min-height: 0; color: var(--soft); font-size: .75rem; text-align: center; }
-.log-node { position: sticky; left: 0; z-index: 1; background: var(--paper); text-align: left;
-  display: flex; gap: .4rem; align-items: baseline; white-space: nowrap; grid-column: 1; }
-.log-node small { color: var(--soft); } .log-row.selected .log-node b { color: var(--accent); }
-.dot { width: .6rem; height: .6rem; border-radius: 50%; background: var(--follower); flex: none; }
-.dot.leader { background: var(--leader); } .dot.candidate { background: var(--candidate); }
-.dot.preCandidate { background: var(--pre-candidate); } .dot.learner { background: var(--learner); }
-.dot.down, .dot.halted { background: repeating-linear-gradient(45deg, var(--down) 0 2px, transparent 2px 4px); }
-.dot.outside { background: none; border: 1px dashed var(--soft); }
-.cell { position: relative; grid-row: 1; height: 2.1rem; border: 1.5px dashed var(--term);
-  border-radius: .2rem; background: color-mix(in srgb, var(--term) 20%, var(--paper)); text-align: center;
-  display: flex; flex-direction: column; justify-content: center; line-height: 1.05; overflow: hidden; }
-.log-row .cell[data-index] { cursor: help; }
-.cell b { font-size: .85rem; font-weight: 600; overflow: hidden; text-overflow: ellipsis;
-  white-space: nowrap; padding: 0 2px; }
-.cell small { font-size: .68rem; color: var(--soft); }
-.cell.committed { background: var(--term); color: var(--paper); border-style: solid; }
-.cell.committed small { color: inherit; }
-.cell.applied { box-shadow: inset 0 -4px 0 var(--ink); }
-.cell.not-durable { border-style: dotted; background: none; color: var(--ink); }
-.cell.noop b { font-weight: 400; font-style: italic; font-size: .76rem; }
-.cell.membership { border-radius: 1rem; } .cell.membership b { font-size: .68rem; }
-.cell.snapshot { --term: var(--soft); border-style: double; border-width: 3px; background: var(--panel); }
-.log-row.down .cell { opacity: .55; }
-.log-row.marks { min-height: 0; height: .85rem; margin-top: -2px; font-size: .66rem; color: var(--soft); }
-.peer { grid-row: 1; text-align: center; white-space: nowrap; }
-.log-row.marks > .next:only-child { grid-row: 1; }
-.key { font-size: .85rem; margin-top: .5rem; } .key ul { list-style: none; margin: .4rem 0; padding: 0;
-  display: grid; grid-template-columns: repeat(auto-fit, minmax(17rem, 1fr)); gap: .35rem 1rem; }
-.key summary { color: var(--soft); cursor: pointer; }
-.cell.sample { display: inline-flex; min-width: 2rem; padding: 0 .3rem; height: 1.5rem; vertical-align: middle; --term: var(--series-1); }
-.ring, .hatched { display: inline-block; width: 1.1rem; height: 1.1rem; border-radius: 50%; vertical-align: middle; }
+.log-table { --entry-width: 3.5rem; --entry-height: 2rem; width: max-content; font-size: 13px; }
+.cell[data-index] { cursor: help; }
+.key { font-size: .85rem; margin-top: .5rem; } .key summary { color: var(--soft); cursor: pointer; }
+.key .legend { display: grid; grid-template-columns: repeat(auto-fit, minmax(17rem, 1fr)); margin: .4rem 0; }
+.legend i:is(.ring, .hatched) { width: 1.1rem; height: 1.1rem; border-radius: 50%; vertical-align: middle; }
 .ring { border: 3px solid var(--follower); border-right-color: var(--line); }
 .hatched { background: repeating-linear-gradient(45deg, var(--down) 0 2px, transparent 2px 5px);
   border: 1px solid var(--down); }
@@ -184,10 +156,10 @@ dialog input[type="search"] { width: 100%; }
 @media (min-width: 961px) and (max-height: 860px) {
   .play { display: grid; grid-template: minmax(0, 1fr) auto / minmax(0, 1fr) fit-content(50%); }
   .logs { grid-area: 1 / 2; max-height: none; min-width: 19rem; } .tools { grid-area: 2 / 1 / auto / span 2; }
-  .log-table { width: auto; }
-  .log-row { grid-template-columns: 6.6rem repeat(var(--columns), minmax(1.55rem, 2.85rem)); gap: 0 2px; }
-  .key ul { grid-template-columns: none; }
+  .log-table { --entry-width: minmax(1.65rem, 3.1rem); width: auto; }
+  .key .legend { grid-template-columns: none; contain: inline-size; }
   #card { max-height: 78%; } .side { min-height: 6rem; flex-basis: 6rem; }
+  #card:has(.ending) { max-height: none; } #card:has(.ending) + .side { min-height: 2.2rem; flex-basis: 2.2rem; overflow: hidden; }
 }
 @media (max-width: 960px) {
   body { padding: .6rem .8rem 5.4rem; height: auto; display: block; }
@@ -197,9 +169,7 @@ dialog input[type="search"] { width: 100%; }
   .top p { display: none; } .top h1 { font-size: 1.2rem; flex: 1; }
   .top .buttons { gap: .3rem; } .top button { padding: .25em .5em; font-size: .85rem; }
   #card { padding: .6rem .8rem; } .upcoming .big { display: none; } #card h2 { font-size: 1.1rem; margin-bottom: .2rem; }
-  .log-row { grid-template-columns: 4.6rem repeat(var(--columns), 2.85rem); }
-  .log-node { flex-wrap: wrap; gap: 0 .3rem; line-height: 1; } .log-node small { font-size: .65rem; }
-  .log-node small { flex-basis: 100%; }
+  .log-table { --entry-width: 3rem; }
   .tools button { padding: .25em .5em; font-size: .85rem; } .gap { display: none; }
   .transport { gap: .35rem; padding: .5rem .6rem; } .transport select, #do-start { display: none; }
   .transport button { padding: .45em .7em; } .transport output { min-width: 0; font-size: .8rem; }

@@ -4,6 +4,7 @@
  */
 
 import { renderPage } from '../../../observe/pages/page.ts';
+import { logKeys } from '../../../observe/pages/shown-log.ts';
 import { theatreStyle } from './theatre-style.ts';
 
 /** A scenario embedded in the page. */
@@ -56,20 +57,14 @@ const body = `
     </div>
     <section class="logs" aria-label="Logs"><div id="logs" class="scroll" tabindex="0"></div>
       <details class="key"><summary>Legend</summary>
-        <ul>
-          <li><span class="cell sample not-durable">a</span> not on disk yet</li>
-          <li><span class="cell sample">a</span> on disk, not committed</li>
-          <li><span class="cell sample committed">a</span> committed, as far as the node knows</li>
-          <li><span class="cell sample committed applied">a</span> applied</li>
-          <li><span class="cell sample membership">a</span> an entry that changes the cluster membership</li>
-          <li><span class="cell sample snapshot">1–3</span> entries compacted into a snapshot</li>
-          <li>Colours show the terms of entries and messages. Click an entry to see why it is, or is
-            not, committed.</li>
-          <li><b>▲ △</b> the leader's match index and next index for this follower</li>
-          <li><i class="ring"></i> the ring around a node counts down until its election timer, or a
-            leader's heartbeat, is due</li>
-          <li><i class="hatched"></i> down, or halted</li>
-        </ul>
+        <p class="legend">
+          <span>Colours show the terms of entries and messages. Click an entry to see why it is, or is
+            not, committed.</span>
+          ${logKeys.commitment}${logKeys.storage}${logKeys.membership}${logKeys.compacted}${logKeys.progress}
+          <span><i class="ring"></i>the ring around a node counts down until its election timer, or a
+            leader's heartbeat, is due</span>
+          <span><i class="hatched"></i>down, or halted</span>
+        </p>
       </details>
     </section>
   </div>

@@ -74,7 +74,7 @@ export class ClickHandler {
 
   /** Opens a pop-up for a clicked log entry, with the node's explanation of the entry's commit status. */
   #openCell(cell: Element, x: number, y: number): void {
-    const id = cell.closest('[data-log]')?.getAttribute('data-log') ?? '';
+    const id = cell.closest('[data-node]')?.getAttribute('data-node') ?? '';
     const explanation = this.#theatre.session.explain(id, Number(cell.getAttribute('data-index')));
     const tooltip = cell.getAttribute('data-tip') ?? '';
     const key = cell.getAttribute('data-key');

@@ -1,7 +1,8 @@
 /** The view of the cluster: nodes on a ring, the links between them, and the messages in flight. */
 
 import { hatchings, linkShape } from '../../../observe/pages/browser/parts/ring.ts';
-import { type Child, group, replace, svg, termStyle } from './dom.ts';
+import { termStyle } from '../../../observe/pages/timeline.ts';
+import { type Child, group, replace, svg } from './dom.ts';
 import { drawNode } from './draw-node.ts';
 import { type Geometry, layOutNodes, type Point, positionOf } from './geometry.ts';
 import { describe, shortName } from './labels.ts';

@@ -1,7 +1,6 @@
 /** Helpers that create and update DOM elements. */
 
 import { draw, type Shape } from '../../../observe/pages/browser/parts/shapes.ts';
-import { seriesColour } from '../../../observe/pages/timeline.ts';
 
 type Attributes = { readonly [name: string]: string | number | boolean | null };
 export type Child = Node | string | null | readonly Child[];
@@ -52,9 +51,6 @@ export function group(shapes: readonly Shape[], attributes: Attributes = {}): SV
   draw(element, shapes);
   return element;
 }
-
-/** The style that gives an element the colour of a term. */
-export const termStyle = (term: number): string => `--term: var(--${seriesColour(term)})`;
 
 /** Creates a button with a click handler. */
 export function button(

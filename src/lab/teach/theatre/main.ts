@@ -20,7 +20,7 @@ addEventListener('pointermove', ({ target, clientX, clientY, pointerType }) => {
 addEventListener('pointerdown', () => tip.hide());
 // Touch screens have no hover, so show the tooltip on tap for elements that do not open a menu.
 addEventListener('click', ({ target, clientX, clientY }) => {
-  const tipElement = target instanceof Element ? target.closest('.peer, .snapshot') : null;
+  const tipElement = target instanceof Element ? target.closest('.peer, .compacted') : null;
   if (tipElement !== null) tip.show(tipElement.getAttribute('data-tip') ?? '', clientX, clientY);
 });
 

@@ -1,8 +1,9 @@
 /** Renders the in-flight messages and client requests as lists, a text alternative to the cluster view. */
 
+import { termStyle } from '../../../observe/pages/timeline.ts';
 import { longOutcome } from './captions.ts';
 import { messageCommand } from './commands.ts';
-import { button, type Child, html, replace, termStyle } from './dom.ts';
+import { button, type Child, html, replace } from './dom.ts';
 import type { Act } from './node-panel.ts';
 import type { RequestViewModel, ViewModel } from './view-model.ts';
 

@@ -28,9 +28,6 @@ export interface EntryViewModel {
    * The entry's label: its command, its membership, or "no-op". Empty if the command is an auto-generated placeholder.
    */
   readonly text: string;
-  readonly isDurable: boolean;
-  readonly isCommitted: boolean;
-  readonly isApplied: boolean;
 }
 
 /** A follower's replication progress, as tracked by the leader. */
@@ -61,9 +58,9 @@ export interface NodeViewModel {
   readonly granted: readonly string[];
   /** The last `maxShownEntries` entries of the log. */
   readonly log: readonly EntryViewModel[];
-  /** The first index of the node's full log, which may precede the entries in `log`. */
-  readonly firstIndex: number;
+  readonly durableIndex: number;
   readonly commitIndex: number;
+  readonly appliedIndex: number;
   readonly snapshotIndex: number;
   readonly membership: Membership;
   readonly peers: readonly PeerViewModel[];
@@ -167,11 +164,10 @@ function stoppedNodeViewModelOf(node: ScenarioNode): NodeViewModel {
     leader: null,
     timer: null,
     granted: [],
-    log: entries
-      .slice(-maxShownEntries)
-      .map((entry) => cellOf(entry, entry.index, snapshotIndex, snapshotIndex)),
-    firstIndex: entries[0]?.index ?? snapshotIndex + 1,
+    log: entries.slice(-maxShownEntries).map(entryViewModelOf),
+    durableIndex: entries.at(-1)?.index ?? snapshotIndex,
     commitIndex: snapshotIndex,
+    appliedIndex: 0,
     snapshotIndex,
     membership: node.initialMembership,
     peers: [],
@@ -198,11 +194,10 @@ function runningNodeViewModelOf(node: ScenarioNode): NodeViewModel {
     leader: status.leader,
     timer: timerOf(node),
     granted: isCampaigning ? role.granted : [],
-    log: log.entries
-      .slice(-maxShownEntries)
-      .map((entry) => cellOf(entry, durableIndex, commitIndex, appliedIndex)),
-    firstIndex: status.firstIndex,
+    log: log.entries.slice(-maxShownEntries).map(entryViewModelOf),
+    durableIndex,
     commitIndex,
+    appliedIndex,
     snapshotIndex,
     membership: status.membership,
     peers: status.peers.map(({ peer, mode, matchIndex, nextIndex }) => ({
@@ -239,21 +234,8 @@ function timerOf({ raft, status, settings }: ScenarioNode): TimerViewModel | nul
   return { kind: 'heartbeat', elapsed: Math.min(role.ticksSinceBroadcast, total), total };
 }
 
-function cellOf(
-  entry: Entry<Command>,
-  durableIndex: number,
-  commitIndex: number,
-  appliedIndex: number,
-): EntryViewModel {
-  return {
-    index: entry.index,
-    term: entry.term,
-    kind: entry.kind,
-    text: textOf(entry),
-    isDurable: entry.index <= durableIndex,
-    isCommitted: entry.index <= commitIndex,
-    isApplied: entry.index <= appliedIndex,
-  };
+function entryViewModelOf(entry: Entry<Command>): EntryViewModel {
+  return { index: entry.index, term: entry.term, kind: entry.kind, text: textOf(entry) };
 }
 
 function textOf(entry: Entry<Command>): string {

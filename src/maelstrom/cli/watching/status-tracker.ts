@@ -2,7 +2,9 @@
 
 import { version } from '../../../common/version.ts';
 import type { LiveMember, LiveRoleChange, LiveStatus } from '../../../observe/pages/live-status.ts';
+import type { RaftView } from '../../../raft/index.ts';
 import { defaultTickMs } from '../../../replica/index.ts';
+import { termRunsOf } from '../../metrics/sampler.ts';
 import type { ServingReplica, WorkloadObserver } from '../../observer.ts';
 import { joinHooks } from '../join-hooks.ts';
 
@@ -13,14 +15,18 @@ type Status = Omit<LiveStatus, 'checks'>;
 
 export class StatusTracker {
   #replica: ServingReplica | null = null;
+  #core: RaftView | null = null;
   readonly #roleChanges: LiveRoleChange[] = [];
   #droppedRoleChanges = 0;
 
   /** Extends `observer` to record the replica and its role changes for `/status`. */
   wrapObserver<Machine>(observer: WorkloadObserver<Machine>): WorkloadObserver<Machine> {
     return joinHooks(observer, {
-      onLoaded: ({ role: { kind: role }, currentTerm: term }) =>
-        this.#recordRoleChange({ role, term, leader: null, reason: 'started' }),
+      onLoaded: (core) => {
+        this.#core = core;
+        const { role, currentTerm: term } = core;
+        this.#recordRoleChange({ role: role.kind, term, leader: null, reason: 'started' });
+      },
       onRoleChange: (change) => this.#recordRoleChange(change),
       onStart: (replica) => {
         this.#replica = replica;
@@ -61,6 +67,7 @@ export class StatusTracker {
         snapshotIndex: raft.snapshotIndex,
         leaderCommit: raft.leaderCommit,
       },
+      terms: this.#core === null ? [] : termRunsOf(this.#core.log),
       peers: raft.peers.map(({ peer, ticksSinceContact, ...progress }) => ({
         node: peer,
         ...progress,

@@ -3,7 +3,7 @@
 import { formatDuration, formatTime, reasonLabels, roleLabels } from '../format.ts';
 import type { LiveMember, LiveStatus, PastScrape } from '../live-status.ts';
 import { clusterHeight, clusterShapes, roleColour } from './live/cluster.ts';
-import { indexTableShapes, kindsLegend, marksHeight, marksShapes } from './live/marks.ts';
+import { indexTableShapes, logsOf } from './live/logs.ts';
 import { nodePlots } from './live/node-plots.ts';
 import { Plots } from './live/plots.ts';
 import { parseMetrics } from './live/prometheus-text.ts';
@@ -11,6 +11,7 @@ import { StatusHistory } from './live/status-history.ts';
 import { maxPoints } from './live/time-series.ts';
 import { timelineHeight, timelineShapes } from './live/timeline.ts';
 import { element } from './parts/data.ts';
+import { drawLogs } from './parts/logs.ts';
 import { draw, drawSvg, legendKey, row, type Shape, shape } from './parts/shapes.ts';
 import { showTips } from './parts/tip.ts';
 
@@ -42,8 +43,8 @@ async function fetchPath(path: string, waitMs = timeoutMs): Promise<Response> {
 
 async function fetchStatus(): Promise<LiveStatus> {
   const status = (await (await fetchPath('status')).json()) as Partial<LiveStatus>;
-  const { node, marks, members, peers, roleChanges, explanation, checks } = status;
-  const lists = [members, peers, roleChanges, explanation, checks];
+  const { node, marks, terms, members, peers, roleChanges, explanation, checks } = status;
+  const lists = [terms, members, peers, roleChanges, explanation, checks];
   const isValid = typeof node === 'string' && marks !== undefined && lists.every(Array.isArray);
   if (!isValid) throw new Error('the status response is not from a raftwright node');
   return status as LiveStatus;
@@ -221,7 +222,7 @@ function showTimeline(nowMs: number): void {
 }
 
 function showLogs(status: LiveStatus): void {
-  drawSvg(element('#marks'), marksHeight(status), (width) => marksShapes(status, width));
+  drawLogs(element('#logs'), logsOf(status));
   draw(element('#figures'), indexTableShapes(status));
 }
 
@@ -230,7 +231,6 @@ const roleLegend = ['leader', 'follower', 'pre-candidate', 'candidate'].map((rol
 );
 const silenceKey = legendKey({ style: 'border:1px dashed var(--down)' }, 'node did not respond');
 draw(element('#roles'), [...roleLegend, silenceKey]);
-draw(element('#kinds'), kindsLegend());
 
 element('#ranges').addEventListener('click', ({ target }) => {
   const minutes = target instanceof Element ? target.getAttribute('data-minutes') : null;

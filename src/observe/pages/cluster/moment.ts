@@ -1,6 +1,8 @@
 /** The cluster at one moment of its history. */
 
 import type { TermRun } from '../../samples/sample.ts';
+import { roleLabels } from '../format.ts';
+import { type ShownLog, termAt } from '../shown-log.ts';
 import type { ConditionSpan, NodeLane } from '../timeline.ts';
 import type { ClusterHistory, ShownState } from './history.ts';
 
@@ -85,7 +87,19 @@ export interface EntryId {
   readonly term: number;
 }
 
-/** The term of a node's entry. Undefined if the node lacks the entry, or its term is unknown. */
-export function termAt({ log }: ShownState, index: number): number | undefined {
-  return log.find(([, first, last]) => first <= index && index <= last)?.[0];
+/** The nodes' logs. The entry `marked` is outlined in every log that contains it. */
+export function logsOf(nodes: readonly NodeAtMoment[], marked: EntryId | null = null): ShownLog[] {
+  const labels = { ...roleLabels, stopped: 'stopped', unknown: '' };
+  return nodes.map(({ node, state, absence, replaced }) => {
+    const terms = state === null || state.isLogUnknown ? null : state.log;
+    return {
+      node,
+      role: absence ?? labels[state?.role ?? 'unknown'],
+      terms,
+      lastIndex: state?.lastIndex ?? 0,
+      commitIndex: state?.commitIndex ?? 0,
+      replaced,
+      markedIndex: marked && termAt(terms, marked.index) === marked.term ? marked.index : null,
+    };
+  });
 }

@@ -1,6 +1,8 @@
 /** The part of a page that shows the cluster at one moment. browser/cluster/moment-view.ts fills it. */
 
-export const momentStyle = `
+import { logKeys, logStyle } from '../shown-log.ts';
+
+export const momentStyle: string = `${logStyle}
 #scrub { display: flex; align-items: center; gap: .8rem; margin: .4rem 0; }
 #scrub input { flex: 1; min-width: 0; padding: 0; accent-color: var(--accent); }
 #scrub output { min-width: 4.2rem; text-align: right; font-variant-numeric: tabular-nums; }
@@ -30,10 +32,6 @@ export const momentStyle = `
 .legend i.deposed { background: var(--leader); border-radius: 50%; outline: 2px solid var(--down);
   outline-offset: 1px; margin-right: .55em; }
 .legend i.isolated { border: 2px dashed var(--partition); border-radius: 50%; }
-.legend i.committed { background: var(--series-1); }
-.legend i.uncommitted { border: 2px dashed var(--series-1); }
-.legend i.compacted { background: var(--line); }
-.legend i.replaced { border-bottom: 3px solid var(--down); border-radius: 0; }
 `;
 
 export const roleKeys: string = ['leader', 'follower', 'pre-candidate', 'candidate']
@@ -58,11 +56,9 @@ ${absenceKeys}<span><i class="isolated"></i>cut off from every majority</span>
 <span><b class="carrying">→</b>messages arrive</span>
 <span><b class="cut">╌✕</b>cut: no message arrives</span><span>no line: not in use</span></p>` as string,
   events: '<ol id="story"></ol>',
-  logs: '<svg id="logs" role="img" aria-label="The log of each node"></svg>',
-  logsLegend: `<p class="legend"><span>colours and numbers are terms; 2 × 40 is forty entries of term 2</span>
-<span><i class="committed"></i>committed</span><span><i class="uncommitted"></i>not known to be committed</span>
-<span><b>┃</b>commit index</span><span><i class="replaced"></i>replaced by a leader’s entries</span>
-<span><i class="compacted"></i>older terms, a snapshot, or unknown</span></p>`,
+  logs: '<div id="logs"></div>',
+  logsLegend:
+    `<p class="legend">${logKeys.terms}${logKeys.commitment}${logKeys.replaced}${logKeys.compacted}</p>` as string,
 } as const;
 
 /** Renders the cluster view's HTML skeleton. `controls` is extra HTML to place beside the time slider. */

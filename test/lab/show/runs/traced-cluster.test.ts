@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { TracedCluster } from '../../../../src/lab/show/runs/traced-cluster.ts';
 import type { Body } from '../../../../src/maelstrom/message.ts';
-import { termAt } from '../../../../src/observe/pages/cluster/moment.ts';
+import { termAt } from '../../../../src/observe/pages/shown-log.ts';
 import { integrationTest, isDeep } from '../../../support/tiers.ts';
 import { snapshotVariants, withPreVote, withSnapshots } from '../../teach/course/extras.ts';
 import { shortRaft } from '../../teach/course/short-raft.ts';
@@ -31,7 +31,7 @@ test('terms and logs inferred from messages match the persisted ones through fai
       assert.ok(state);
       assert.equal(state.term, currentTerm);
       assert.deepEqual(
-        Array.from({ length: state.lastIndex }, (_, at) => termAt(state, at + 1)),
+        Array.from({ length: state.lastIndex }, (_, at) => termAt(state.log, at + 1)),
         log.map(({ term }) => term),
       );
     }

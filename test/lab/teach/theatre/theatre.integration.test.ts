@@ -224,7 +224,7 @@ test(
       await page.evaluate(`document.querySelector('${buttonOf('command')}').value = 'hello world'`);
       await page.click(buttonOf('propose'));
       await page.until(
-        `document.querySelector('[data-log="${first}"]').textContent.includes('hello-world')`,
+        `document.querySelector('#logs [data-node="${first}"]').textContent.includes('hello-world')`,
       );
       await page.click('#tab-node');
       await page.click(buttonOf('Crash'));
@@ -236,7 +236,7 @@ test(
       await page.click('#do-settle');
       await choose(first);
       await page.click(buttonOf('restart'));
-      const isRepaired = `new Set([...document.querySelectorAll('[data-log]')].map((row) =>
+      const isRepaired = `new Set([...document.querySelectorAll('#logs [data-node]')].map((row) =>
       [...row.querySelectorAll('.cell')].map((cell) => cell.textContent).join())).size === 1`;
       for (let round = 0; round < 40 && !(await page.evaluate(isRepaired)); round++) {
         const canSettle = await page.evaluate(`!document.querySelector('#do-settle').disabled`);
@@ -315,7 +315,7 @@ test('a touch drag in the theatre cuts links only while the Cut tool is selected
 
 test('selecting a log entry by mouse or keyboard explains why it is uncommitted', { skip }, () =>
   visit('scenario=guided/figure-8-d.txt&step=9', async (page) => {
-    const entry = '[data-log="n1"] [data-index="2"]';
+    const entry = '#logs [data-node="n1"] [data-index="2"]';
     const isFocused = `document.activeElement === document.querySelector('${entry}')`;
     const pressed = async (): Promise<void> => {
       await page.click(buttonOf('node n1'));

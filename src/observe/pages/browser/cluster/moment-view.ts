@@ -1,11 +1,11 @@
 /** Shows the cluster at one moment (cluster/section.ts), and lets the reader choose the moment. */
 
 import { type ClusterEvent, guideAnchors } from '../../cluster/events.ts';
-import type { EntryId, NodeAtMoment } from '../../cluster/moment.ts';
+import { type EntryId, logsOf, type NodeAtMoment } from '../../cluster/moment.ts';
 import type { Span } from '../../timeline.ts';
 import { element } from '../parts/data.ts';
+import { drawLogs } from '../parts/logs.ts';
 import { draw, drawSvg, type Shape, shape } from '../parts/shapes.ts';
-import { logsHeight, logsShapes } from './logs.ts';
 import { pictureHeight, pictureShapes } from './picture.ts';
 
 /** The event list shows this many events before the selected time, and as many after it. */
@@ -56,9 +56,7 @@ export class MomentView {
     drawSvg(element('#picture'), pictureHeight(nodes.length), (width) =>
       pictureShapes(nodes, width, this.#pageOf),
     );
-    drawSvg(element('#logs'), logsHeight(nodes.length), (width) =>
-      logsShapes(nodes, width, marked),
-    );
+    drawLogs(element('#logs'), logsOf(nodes, marked));
     this.#showEvents(events, atMs, guideUrl);
   }
 

@@ -19,7 +19,7 @@ export function clusterShapes(status: LiveStatus, width: number): Shape[] {
     count,
     radius,
     centreX: width / 2,
-    halfWidth: Math.min(width / 2 - radius - 30, 190),
+    halfWidth: Math.min(width / 2 - radius - 50, 190),
     top: radius + 8,
     bottom: clusterHeight - radius - 30,
   };
@@ -41,23 +41,25 @@ function linkShapes(status: LiveStatus, self: MemberPosition, other: MemberPosit
     const tip = { 'data-tip': `${status.node} follows ${node}` };
     return status.leader === node ? [linkShape(other, self, 'carrying', tip)] : [];
   }
-  const isSilent = peer.silentMs >= status.electionTimeoutMs;
+  const isSilent = isUnreachable(status, peer);
   const link = linkShape(self, other, isSilent ? 'cut' : 'carrying', {
     stroke: `var(--${isSilent ? 'down' : modeColours[peer.mode]})`,
     'data-tip': peerTip(status, peer),
   });
   const behind = status.marks.lastIndex - peer.matchIndex;
-  if (!isSilent && behind <= 0) return [link];
-  const label = isSilent
-    ? `unreachable for ${formatDuration(peer.silentMs)}`
-    : `−${formatCount(behind)}`;
+  if (behind <= 0) return [link];
+  const label = `−${formatCount(behind)}`;
   const [x, y] = [0.4 * self.x + 0.6 * other.x, 0.4 * self.y + 0.6 * other.y];
   return [link, shape('text', { x, y: y + 4, 'text-anchor': 'middle', ...halo }, label)];
 }
 
+export function isUnreachable({ electionTimeoutMs }: LiveStatus, { silentMs }: LivePeer): boolean {
+  return silentMs >= electionTimeoutMs;
+}
+
 const modeColours = { replicate: 'accent', probe: 'pre-candidate', snapshot: 'learner' } as const;
 
-export function peerTip({ marks }: LiveStatus, peer: LivePeer): string {
+function peerTip({ marks }: LiveStatus, peer: LivePeer): string {
   const { node, mode, matchIndex, nextIndex, inflightAppends, silentMs } = peer;
   return [
     `${node}: ${modeLabels[mode]}`,
@@ -76,7 +78,9 @@ function memberShape(status: LiveStatus, { member, x, y, radius }: MemberPositio
   const { node, part } = member;
   const isSelf = node === status.node;
   const partText = node === status.leader ? 'leader' : part === 'none' ? '' : part;
-  const label = isSelf ? `${roleLabels[status.role]}, this node` : partText;
+  const silent = status.peers.find((peer) => peer.node === node && isUnreachable(status, peer));
+  const otherText = silent ? `unreachable for ${formatDuration(silent.silentMs)}` : partText;
+  const label = isSelf ? `${roleLabels[status.role]}, this node` : otherText;
   return shape('g', { transform: `translate(${x} ${y})`, 'data-tip': memberTip(status, member) }, [
     discShape(discOf(status, member), radius),
     outlineShape(radius, { stroke: isSelf ? `var(--${roleColour(status)})` : 'none' }),

@@ -1,7 +1,7 @@
 /** Plots series with one value per time interval, such as throughput, availability or messages per operation. */
 
 import type { Curve, Fault, Span } from '../../timeline.ts';
-import type { Brush } from './brush.ts';
+import { type Brush, roundUp } from './brush.ts';
 import type { Plot } from './plot.ts';
 
 /** The area between two curves. */
@@ -33,7 +33,8 @@ export class BinsPlot implements Plot {
     this.heightPx = options.heightPx;
     this.#options = options;
     const values = options.curves.flatMap((curve) => curve.values.map((value) => value ?? 0));
-    this.#max = options.max ?? roundUp(values.reduce((max, value) => Math.max(max, value), 0));
+    const largest = values.reduce((max, value) => Math.max(max, value), 0);
+    this.#max = options.max ?? roundUp(largest, [1, 2, 4, 5]);
   }
 
   draw(brush: Brush): void {
@@ -106,10 +107,4 @@ export class BinsPlot implements Plot {
       ...(extraTooltipLines?.(at) ?? []),
     ].join('\n');
   }
-}
-
-function roundUp(value: number): number {
-  if (value <= 0) return 1;
-  const power = 10 ** Math.floor(Math.log10(value));
-  return power * ([1, 2, 4, 5, 10].find((factor) => factor * power >= value * (1 - 1e-9)) ?? 10);
 }

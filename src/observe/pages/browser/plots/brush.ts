@@ -1,7 +1,6 @@
 /** Draws the common parts of a plot: frame, time axis, and faults in the background. */
 
 import { type Fault, faultClass, type Span } from '../../timeline.ts';
-import { roundUp } from '../live/scale.ts';
 
 export const left = 62;
 export const right = 8;
@@ -171,4 +170,11 @@ function mergeOverlapping(faults: readonly Fault[]): { fromMs: number; toMs: num
     else merged.push({ fromMs, toMs });
   }
   return merged;
+}
+
+/** Rounds up to one of `factors` times a power of ten. Returns 1 unless the value is positive. */
+export function roundUp(value: number, factors: readonly number[] = [1, 2, 5]): number {
+  if (!(value > 0)) return 1;
+  const power = 10 ** Math.floor(Math.log10(value));
+  return power * (factors.find((factor) => factor * power >= value * (1 - 1e-9)) ?? 10);
 }

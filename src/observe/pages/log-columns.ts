@@ -1,61 +1,47 @@
 /**
  * Lays out the logs of all nodes in shared columns. In a partition, the minority's logs diverge by a few entries while
  * the majority appends thousands, so a linear scale would hide the divergence. Instead, each column covers an index
- * range in which no node's entry term or commit status changes. Short ranges get one column per entry.
+ * range in which no node's entry term or status changes. Short ranges get one column per entry.
  */
 
-import type { NodeAtMoment } from './moment.ts';
+import type { ShownLog } from './shown-log.ts';
 
 export interface Column {
   readonly firstIndex: number;
   readonly lastIndex: number;
-  readonly x: number;
-  readonly width: number;
+  /** In pixels; null to leave the width to the page's stylesheet. */
+  readonly width: number | null;
 }
 
 /** An index range with at most this many log entries gets one column per entry, if there is room. */
 const singlesMax = 8;
 
 /** Limits on the width of one log entry in pixels. Narrower is illegible, and wider looks like a range of entries. */
-const unitPx = { min: 5, readable: 16, max: 26 };
+const unitPx = { min: 5, readable: 16, max: 32 };
 
-/**
- * Computes the columns in which the nodes' logs are drawn. The oldest entries are omitted if they do not fit.
- *
- * @param markedIndex an entry that gets a column of its own
- */
-export function logColumns(
-  nodes: readonly NodeAtMoment[],
-  widthPx: number,
-  markedIndex = 0,
-): Column[] {
-  const groups = groupsOf(nodes, markedIndex);
+/** Computes the columns in which the nodes' logs are drawn. The oldest entries are omitted if they do not fit. */
+export function logColumns(logs: readonly ShownLog[], widthPx: number): Column[] {
+  const groups = groupsOf(logs);
   const singles = groups.flatMap((group) => (sizeOf(group) <= singlesMax ? split(group) : [group]));
   const ranges = unitsOf(singles) * unitPx.readable <= widthPx ? singles : groups;
   while (unitsOf(ranges) * unitPx.min > widthPx) ranges.shift();
   const unit = Math.min(unitPx.max, widthPx / unitsOf(ranges));
-  return ranges.map((range, position) => ({
-    ...range,
-    x: unit * unitsOf(ranges.slice(0, position)),
-    width: unit * unitsOf([range]),
-  }));
+  return ranges.map((range) => ({ ...range, width: unit * unitsOf([range]) }));
 }
 
 type Range = Pick<Column, 'firstIndex' | 'lastIndex'>;
 
-function groupsOf(nodes: readonly NodeAtMoment[], markedIndex: number): Range[] {
-  const edges = nodes.flatMap(({ state, replaced }) => {
-    if (state === null) return [];
-    const runs = replaced === null ? state.log : [...state.log, replaced];
+function groupsOf(logs: readonly ShownLog[]): Range[] {
+  const edges = logs.flatMap((log) => {
+    const runs = [...(log.terms ?? []), ...(log.replaced ? [log.replaced] : [])];
+    const singles = [log.markedIndex ?? 0, log.progress?.nextIndex ?? 0];
     return [
-      state.commitIndex,
-      state.lastIndex,
+      ...[log.lastIndex, log.commitIndex, log.durableIndex ?? 0, log.appliedIndex ?? 0],
       ...runs.flatMap(([, first, last]) => [first - 1, last]),
+      ...singles.flatMap((index) => [index - 1, index]),
     ];
   });
-  const ends = [...new Set([...edges, markedIndex - 1, markedIndex])]
-    .filter((index) => index > 0)
-    .sort((a, b) => a - b);
+  const ends = [...new Set(edges)].filter((index) => index > 0).sort((a, b) => a - b);
   return ends.map((lastIndex, position) => ({
     firstIndex: (ends[position - 1] ?? 0) + 1,
     lastIndex,

@@ -7,7 +7,7 @@ import { escapeHtml } from '../../../observe/pages/html.ts';
 import { renderPage } from '../../../observe/pages/page.ts';
 import type { TraceEvent, TraceHeader } from '../../../observe/trace/format.ts';
 import type { DiagramData, Omissions } from './diagram/format.ts';
-import { diagramStyle } from './diagram/style.ts';
+import { diagramParts, diagramStyle } from './diagram/style.ts';
 import { diagramData } from './diagram-data.ts';
 
 export interface Diagram {
@@ -109,25 +109,18 @@ const controls = `<details id="tools" open><summary>Go to, search, filter</summa
 
 const drawing = `<div class="drawing">
 <div class="pictures">
-<canvas id="overview" aria-label="The whole run; the frame marks the range shown below" role="img"></canvas>
-<div class="zoom"><button type="button" id="closer" aria-label="Zoom in" title="zoom in (+)">+</button>
-<button type="button" id="farther" aria-label="Zoom out" title="zoom out (−)">−</button>
-<button type="button" id="all" title="the whole run (0)">all</button>
+${diagramParts.overview}
+<div class="zoom">${diagramParts.zoomButtons}
 <label title="shade the causal past and future of the selection"><input type="checkbox" id="cone" checked> cause and effect</label>
 <output id="seen" class="soft"></output></div>
-<canvas id="plot" tabindex="0" role="application" aria-roledescription="space-time diagram" aria-label="Messages between nodes over time" aria-describedby="help"></canvas>
+${diagramParts.plot}
 <div class="legend">
-<span><i style="background:var(--leader)"></i>leader</span>
-<span><i style="background:var(--candidate)"></i>candidate</span>
-<span><i style="background:var(--pre-candidate)"></i>pre-candidate</span>
-<span><i class="pale" style="background:var(--follower)"></i>follower</span>
-<span><i class="hatched" style="--h:var(--down)"></i>down</span>
-<span><i class="hatched" style="--h:var(--pause)"></i>paused</span>
+${diagramParts.roleKeys}
+<span><i class="paused"></i>paused</span>
 <span><i style="background:var(--partition)"></i>partition</span>
 <span><i class="bar" style="background:var(--ok)"></i>operation: served</span>
 <span><i class="bar" style="background:var(--fail)"></i>failed</span>
 <span><i class="bar" style="background:var(--info)"></i>unknown</span>
-<span><b class="cross">×</b> lost message, crash</span>
 <span><b class="commit">▾</b> commit index</span>
 </div>
 <p class="soft" id="help">Drag to pan, wheel or pinch to zoom, click to select. Keys: ← → pan, + − zoom, Home/End go to the start/end, 0 shows the whole run, N/P go to the next/previous event of the chosen kind, Enter selects the message nearest to the centre, A selects its response, C selects its cause, Esc clears the selection.</p>

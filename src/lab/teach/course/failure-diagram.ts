@@ -1,102 +1,77 @@
 /**
- * Renders a failure as an HTML sequence diagram, with one row per event. Each label has its own grid cell, so labels
- * cannot overlap. Failures of cluster runs also include an interactive replay of the cluster.
+ * Renders a failure as an HTML page: the violated rule, a space-time diagram and a table of the steps that led to it,
+ * and for a cluster run an interactive replay.
  */
 
 import { momentSection, momentStyle } from '../../../observe/pages/cluster/section.ts';
 import { renderGuide } from '../../../observe/pages/guide.ts';
 import { escapeHtml } from '../../../observe/pages/html.ts';
 import { renderPage } from '../../../observe/pages/page.ts';
-import { timelineStyle } from '../../../observe/pages/plot-style.ts';
-import type { ReplayData } from '../../show/pages/replay.ts';
-import { type Arrow, lanesOf, type NodeState, type Row, rowsOf } from './failure-rows.ts';
-import { failureStyle } from './failure-style.ts';
+import { describeEvent } from '../../check/wire/event-text.ts';
+import { diagramParts, diagramStyle } from '../../show/pages/diagram/style.ts';
+import type { FailureData } from '../../show/pages/replay.ts';
+import { diagramOf } from './failure-events.ts';
 import type { Failure, Stage } from './stage.ts';
 
-const legend = `<p class="soft">Time runs downwards, one row per step. A node's role is drawn only
-where a step reveals it, and between two steps that reveal the same role. × marks a lost message.
-A dashed arrow is a message in flight: it arrives in a later row, or not before the failure.</p>`;
+const style = `${diagramStyle}${momentStyle}
+body { max-width: 1500px; margin-top: .5rem; }
+.facts { columns: 28rem 2; gap: 2rem; margin-bottom: .5rem; line-height: 1.35; }
+.fact { grid-template-columns: 4.8rem minmax(0, 1fr); white-space: pre-wrap; margin: 0; padding-block: .08rem; }
+.facts > * { break-inside: avoid; }
+.zoom { flex-wrap: nowrap; align-items: baseline; min-height: 2.8rem; }
+.zoom output { margin-left: .6rem; overflow-wrap: anywhere; }
+.events td:last-child { overflow-wrap: anywhere; } .events .event td:last-child { font-weight: 600; }
+.broken { border-top: 3px solid var(--down); color: var(--down); }
+#cluster { max-width: 72rem; }
+`;
+
+const help = `Time runs to the right, one numbered column per step. A node's role is drawn only where a step reveals it, and
+between two steps that reveal the same role. Click a step to read it. Drag to pan, and pinch or use Ctrl and the wheel
+to zoom. Keys: ← → pan, + − zoom, N/P go to the next/previous step.`;
 
 /** Renders a failed stage as a complete HTML page. */
 export function failureDiagram(stage: Stage, failure: Failure): string {
-  const { rule, expected, actual } = failure.violation;
+  const { situation, violation, replay } = failure;
+  const { rule, expected, actual } = violation;
   const title = `Stage ${stage.number}: ${stage.title}`;
-  const { replay } = failure;
-  const lanes = lanesOf(failure);
-  const names = lanes.map((lane, at) => renderOnLane('name', at, escapeHtml(lane)));
-  const body = [
-    `<h1>${escapeHtml(title)}</h1>`,
-    renderField('Rule', rule.text),
-    renderField('Situation', failure.situation),
-    renderField('Expected', expected),
-    renderField('Actual', actual),
-    renderField('Impact', rule.harm),
-    replay === undefined
-      ? ''
-      : `<div id="cluster"><h2>The cluster at the failure</h2>${momentSection()}</div>`,
-    '<h2>The steps</h2>',
-    legend,
-    `<div class="steps" style="--lanes:${lanes.length}">`,
-    `<div class="row head"><div class="lanes">${names.join('')}</div></div>`,
-    ...rowsOf(failure).map((row) => drawRow(row, lanes)),
-    `<p class="broken">The check fails here: ${escapeHtml(rule.name)}</p>`,
-    '</div>',
-  ];
-  const page = { title, style: failureStyle, body: body.join('\n') };
-  if (replay === undefined) return renderPage(page);
-  return renderPage({
-    ...page,
-    style: timelineStyle + momentStyle + failureStyle,
-    script: new URL('../../show/pages/browser/replay.js', import.meta.url),
-    data: { ...replay, guide: renderGuide() } satisfies ReplayData,
-  });
+  const { plot, overview, zoomButtons, roleKeys } = diagramParts;
+  const body = `<h1>${escapeHtml(title)}</h1>
+<div class="facts">
+${renderFact('Rule', rule.text)}${renderFact('Situation', situation)}
+<div>${renderFact('Expected', expected)}${renderFact('Actual', actual)}</div>${renderFact('Impact', rule.harm)}
+</div>
+<div class="pictures">
+${plot}
+<div class="zoom"><button type="button" id="previous" title="previous step (P)" aria-label="Previous step">◀</button>
+<button type="button" id="next" title="next step (N)" aria-label="Next step">▶</button>
+${zoomButtons}<output id="seen"></output></div>
+${overview}
+<div class="legend">${roleKeys}<span><b>○</b> in flight at the failure</span></div>
+<p class="soft" id="help">${help}</p>
+</div>
+<h2>The steps</h2>
+<div class="scroll"><table class="events"><thead><tr><th>step</th><th>time</th><th>nodes</th><th>event</th></tr></thead>
+<tbody id="events">${renderSteps(failure)}</tbody></table></div>
+<p class="broken">The check fails here: ${escapeHtml(rule.name)}</p>
+${replay ? `<div id="cluster"><h2>The cluster at the failure</h2>${momentSection()}</div>` : ''}`;
+  const data: FailureData = {
+    diagram: diagramOf(failure),
+    replay: replay ? { ...replay, guide: renderGuide() } : null,
+  };
+  const script = new URL('../../show/pages/browser/failure.js', import.meta.url);
+  return renderPage({ title, style, body, script, data });
 }
 
-function renderField(name: string, text: string): string {
+function renderFact(name: string, text: string): string {
   return `<p class="fact"><span>${name}</span>${escapeHtml(text)}</p>`;
 }
 
-/** Renders an element centered on a lane of the sequence diagram. Each lane spans two CSS grid columns. */
-function renderOnLane(classes: string, lane: number, html = ''): string {
-  return `<div class="${classes}" style="grid-column:${2 * lane + 1}/span 2">${html}</div>`;
-}
-
-function drawRow({ step, columns, arrow, label, bars }: Row, lanes: readonly string[]): string {
-  const laneIndexOf = ({ lane }: NodeState): number => lanes.indexOf(lane);
-  const picture = [
-    ...lanes.map((_, at) => renderOnLane('line', at)),
-    ...bars.map((bar) => renderOnLane(`bar ${bar.role ?? ''}`, laneIndexOf(bar))),
-    label === null
-      ? ''
-      : renderOnLane(`label ${label.role ?? ''}`, laneIndexOf(label), formatNodeState(label)),
-    arrow === null ? '' : drawArrow(arrow, lanes),
-  ];
-  const cells = [`${step ?? ''}`, ...columns].map((text) => `<span>${escapeHtml(text)}</span>`);
-  const classes = step === null ? 'row soft' : arrow === null ? 'row event' : 'row';
-  return `<div class="${classes}"><div class="lanes">${picture.join('')}</div>${cells.join('')}</div>`;
-}
-
-function formatNodeState({ role, term }: NodeState): string {
-  const termLabel = term === null ? [] : [`${role === 'pre-candidate' ? 'for ' : ''}term ${term}`];
-  return [...(role === null ? [] : [role]), ...termLabel].join('<br>');
-}
-
-function drawArrow({ from, to, body, status }: Arrow, lanes: readonly string[]): string {
-  const [start, end] = [lanes.indexOf(from), lanes.indexOf(to)];
-  const name = escapeHtml(nameOf(body));
-  if (start === end) return renderOnLane('arrow', start, `↺ ${name}`);
-  const classes = `arrow ${start < end ? 'right' : 'left'} ${status}`;
-  const draw = (columns: string, text: string): string =>
-    `<div class="${classes}" style="grid-column:${columns}">${text}</div>`;
-  // For a delayed arrival, draw only the arrowhead: the sender is not involved in this row, and may even be down.
-  if (status === 'arrives') return draw(`${2 * end + (start < end ? 1 : 2)}`, '');
-  return draw(`${2 * Math.min(start, end) + 2}/${2 * Math.max(start, end) + 2}`, name);
-}
-
-/** A message's label, short enough to fit between two lanes. */
-function nameOf({ type, success, voteGranted }: Arrow['body']): string {
-  if (!type.endsWith('Result')) return type;
-  const accepted = type === 'AppendEntriesResult' ? success : voteGranted;
-  if (type === 'InstallSnapshotResult') return 'result';
-  return accepted === true ? 'yes' : 'no';
+function renderSteps({ trace, violation }: Failure): string {
+  const rows = trace.map((event, at) => {
+    const button = `<button type="button" title="Show this step in the diagram">${at + 1}</button>`;
+    const cells = [button, ...describeEvent(event, violation).map(escapeHtml)];
+    const attributes = event.kind === 'message' ? '' : ' class="event"';
+    return `<tr${attributes}>${cells.map((cell) => `<td>${cell}</td>`).join('')}</tr>`;
+  });
+  return rows.join('\n');
 }

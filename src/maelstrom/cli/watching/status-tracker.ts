@@ -2,7 +2,6 @@
 
 import { version } from '../../../common/version.ts';
 import type { LiveMember, LiveRoleChange, LiveStatus } from '../../../observe/pages/live-status.ts';
-import type { RaftView } from '../../../raft/index.ts';
 import { defaultTickMs } from '../../../replica/index.ts';
 import { termRunsOf } from '../../metrics/sampler.ts';
 import type { ServingReplica, WorkloadObserver } from '../../observer.ts';
@@ -15,7 +14,7 @@ type Status = Omit<LiveStatus, 'checks'>;
 
 export class StatusTracker {
   #replica: ServingReplica | null = null;
-  #core: RaftView | null = null;
+  #readTerms: () => Status['terms'] = () => [];
   readonly #roleChanges: LiveRoleChange[] = [];
   #droppedRoleChanges = 0;
 
@@ -23,7 +22,7 @@ export class StatusTracker {
   wrapObserver<Machine>(observer: WorkloadObserver<Machine>): WorkloadObserver<Machine> {
     return joinHooks(observer, {
       onLoaded: (core) => {
-        this.#core = core;
+        this.#readTerms = () => termRunsOf(core.log);
         const { role, currentTerm: term } = core;
         this.#recordRoleChange({ role: role.kind, term, leader: null, reason: 'started' });
       },
@@ -67,7 +66,7 @@ export class StatusTracker {
         snapshotIndex: raft.snapshotIndex,
         leaderCommit: raft.leaderCommit,
       },
-      terms: this.#core === null ? [] : termRunsOf(this.#core.log),
+      terms: this.#readTerms(),
       peers: raft.peers.map(({ peer, ticksSinceContact, ...progress }) => ({
         node: peer,
         ...progress,

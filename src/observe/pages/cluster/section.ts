@@ -15,7 +15,7 @@ export const momentStyle: string = `${logStyle}
 #moment svg text.on { fill: var(--paper); }
 #moment svg text.alarm { fill: var(--down); } #moment svg text.strong { font-weight: 650; }
 #moment svg text.small { font-size: 10px; }
-#story { list-style: none; margin: 0; padding: 0; max-height: 23rem; overflow-y: auto;
+#story { list-style: none; margin: 0; padding: 0; max-height: 19.4rem; overflow-y: auto;
   font-size: .9rem; position: relative; }
 #story li { display: flex; align-items: baseline; gap: .6rem; padding: .15rem .2rem;
   overflow-wrap: anywhere; border-radius: .3rem; }
@@ -68,11 +68,11 @@ export function momentSection(controls = ''): string {
 ${timeSlider(controls)}
 ${note}
 <div class="sides">
-<div><h3>Nodes and links</h3>${picture}
-${pictureLegend}</div>
+<div><h3>Nodes and links</h3>${picture}</div>
 <div><h3>What happened</h3>${events}</div>
 </div>
 <h3>Logs</h3>${logs}
 ${logsLegend}
+${pictureLegend}
 </section>`;
 }

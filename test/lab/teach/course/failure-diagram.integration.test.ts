@@ -1,13 +1,15 @@
-/** Tests that a failure's sequence diagram agrees with its trace, for both cluster and single-node tests. */
+/** Tests that a failure's space-time diagram agrees with its trace, for both cluster and single-node tests. */
 
 import assert from 'node:assert/strict';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { before, test } from 'node:test';
 import { pathToFileURL } from 'node:url';
+import { describeEvent } from '../../../../src/lab/check/wire/event-text.ts';
+import { Model } from '../../../../src/lab/show/pages/browser/diagram/model.ts';
 import { wholeCluster } from '../../../../src/lab/teach/course/cluster/stage.ts';
 import { failureDiagram } from '../../../../src/lab/teach/course/failure-diagram.ts';
-import { lanesOf, type Row, rowsOf } from '../../../../src/lab/teach/course/failure-rows.ts';
+import { diagramOf } from '../../../../src/lab/teach/course/failure-events.ts';
 import type { Failure } from '../../../../src/lab/teach/course/stage.ts';
 import { stages } from '../../../../src/lab/teach/course/stages.ts';
 import { Chromium, withoutChromium } from '../../../support/browser/chromium.ts';
@@ -27,7 +29,12 @@ before(async () => {
   }
 });
 
-const textOf = (rows: readonly Row[]): string => rows.map((it) => it.columns.join(' ')).join('\n');
+type Row = ReturnType<typeof describeEvent>;
+
+const rowsOf = ({ trace, violation }: Failure): Row[] =>
+  trace.map((event) => describeEvent(event, violation));
+const textOf = (rows: readonly Row[]): string => rows.map((it) => it.join(' ')).join('\n');
+const lanesOf = (failure: Failure): readonly string[] => diagramOf(failure).nodes;
 
 test('the failure diagram has a lane for every node that the failure mentions', () => {
   assert.ok(failures.some((failure) => lanesOf(failure).includes('n5')));
@@ -46,8 +53,7 @@ test('the failure diagram orders node lanes numerically', () => {
 });
 
 /** Parses a node's role and term from a row's text: `leader 3`, `down`, or `? 3` if only the term is known. */
-function revealedState({ step, columns: [, route, what] }: Row, node: string): string | null {
-  if (step === null) return null;
+function revealedState([, route, what]: Row, node: string): string | null {
   if (what === `the grader crashes ${node}`) return 'down';
   if (what.startsWith(`${node} restarts`)) return 'starts';
   const leaderMatch = new RegExp(`${node}(?: now|, which)? leads term (\\d+)`).exec(what);
@@ -60,19 +66,28 @@ function revealedState({ step, columns: [, route, what] }: Row, node: string): s
     (type === 'PreVoteResult' && isSuccess)
   )
     return null;
+  if (type === 'PreVote') return 'preCandidate';
   if (type.endsWith('Result')) return `${isSuccess ? 'follower' : '?'} ${term}`;
-  return `${{ RequestVote: 'candidate', PreVote: 'pre-candidate' }[type] ?? 'leader'} ${term}`;
+  return `${type === 'RequestVote' ? 'candidate' : 'leader'} ${term}`;
+}
+
+/** The state that the diagram draws for a node in a step, in the notation of `revealedState`; empty if there is none. */
+function drawnStates(model: Model, lane: number, step: number): string[] {
+  const { role, term } = model.spanAt(lane, step + 0.5) ?? assert.fail();
+  if (role === 'down') return ['down'];
+  if (role === 'unknown') return ['starts'];
+  if (role === 'unseen') return term < 0 ? [] : [`? ${term}`];
+  return [term < 0 ? role : `${role} ${term}`];
 }
 
 test('the failure diagram draws only roles and terms that the trace reveals', () => {
   for (const failure of failures) {
     const rows = rowsOf(failure);
-    for (const node of lanesOf(failure)) {
+    const model = new Model(diagramOf(failure));
+    for (const [lane, node] of model.nodes.entries()) {
       const revealedStates = rows.map((row) => revealedState(row, node));
-      for (const [at, { bars }] of rows.entries()) {
-        const drawn = bars
-          .filter(({ lane }) => lane === node)
-          .map(({ role, term }) => `${role ?? '?'} ${term ?? ''}`.trim());
+      for (const at of rows.keys()) {
+        const drawn = drawnStates(model, lane, at);
         const context = `${node} in row ${at + 1}:\n${textOf(rows)}`;
         const here = revealedStates[at];
         if (here && !here.startsWith('?')) assert.deepEqual(drawn, [here], context);
@@ -93,48 +108,57 @@ test('the failure diagram draws only roles and terms that the trace reveals', ()
 test("the failure diagram draws each lane's messages in chronological order", () => {
   let delayedCount = 0;
   for (const failure of failures) {
-    const rows = rowsOf(failure);
+    const model = new Model(diagramOf(failure));
+    const sends = failure.trace.filter((event) => event.kind === 'message');
+    assert.equal(model.messages.count, sends.length);
+    const ends = sends.flatMap((event, at) => {
+      const { atMs, arrivesMs, message } = event;
+      const [sent = 0, received = 0] = [model.messages.sentMs[at], model.messages.endMs[at]];
+      assert.equal(Math.floor(sent), failure.trace.indexOf(event));
+      const fate = arrivesMs === null ? 'lost' : arrivesMs === Infinity ? 'inFlight' : 'received';
+      assert.equal(model.fateOf(at), fate);
+      if (Math.floor(received) > Math.floor(sent)) delayedCount += 1;
+      return [
+        ...(message.src.startsWith('n') ? [{ lane: message.src, x: sent, ms: atMs }] : []),
+        ...(fate === 'received'
+          ? [{ lane: message.dest, x: received, ms: Number(arrivesMs) }]
+          : []),
+      ];
+    });
     const times = new Map<string, number>();
-    const touch = (lane: string, ms: number): void => {
-      assert.ok(
-        lane === 'clients' || ms >= (times.get(lane) ?? 0),
-        `${lane} at ${ms} ms:\n${textOf(rows)}`,
-      );
+    for (const { lane, ms } of ends.sort((a, b) => a.x - b.x)) {
+      assert.ok(ms >= (times.get(lane) ?? 0), `${lane} at ${ms} ms:\n${textOf(rowsOf(failure))}`);
       times.set(lane, ms);
-    };
-    for (const { step, columns, arrow } of rows) {
-      const event = failure.trace[(step ?? 0) - 1];
-      if (arrow?.status === 'arrives') {
-        touch(arrow.to, Number.parseInt(columns[0], 10));
-        delayedCount += 1;
-      }
-      if (arrow === null || event?.kind !== 'message') continue;
-      assert.equal(arrow.status === 'lost', columns[2].endsWith('(lost)'));
-      if (arrow.from.startsWith('n')) touch(arrow.from, event.atMs);
-      if (arrow.status === 'delivered') touch(arrow.to, Number(event.arrivesMs));
     }
   }
   assert.ok(delayedCount > 0);
 });
 
-/** Finds overlapping text. It skips the cluster view, whose event list scrolls behind other text. */
-const overlaps = `(() => {
-  const walker = document.createTreeWalker(document.body, NodeFilter.SHOW_TEXT);
-  const boxes = [];
-  while (walker.nextNode()) {
-    const range = document.createRange();
-    range.selectNode(walker.currentNode);
-    const node = walker.currentNode;
-    if (node.parentElement.closest('#cluster') !== null) continue;
-    if (node.data.trim() !== '') for (const box of range.getClientRects()) boxes.push({ node, box });
-  }
+/** Redraws the diagram, and returns its texts with their boxes, except those behind the node names. */
+const canvasTexts = `(async () => {
+  const { canvas, scene } = diagram.canvases;
+  const context = canvas.getContext('2d');
+  const texts = [];
+  context.fillText = (text, x, y) => {
+    const size = context.measureText(text);
+    const [left, right] = [x - size.actualBoundingBoxLeft, x + size.actualBoundingBoxRight];
+    const [top, bottom] = [y - size.actualBoundingBoxAscent, y + size.actualBoundingBoxDescent];
+    if (text !== '' && left >= scene.layout.left) texts.push({ text, left, right, top, bottom });
+  };
+  await new Promise(requestAnimationFrame);
+  texts.length = 0;
+  diagram.canvases.scheduleDraw();
+  await new Promise(requestAnimationFrame);
+  delete context.fillText;
+  return texts;
+})()`;
+
+const overlaps = `${canvasTexts}.then((texts) => {
   const meet = (a, b) =>
     Math.min(a.right, b.right) - Math.max(a.left, b.left) > 1 &&
     Math.min(a.bottom, b.bottom) - Math.max(a.top, b.top) > 1;
-  return boxes.flatMap((a, at) => boxes.slice(at + 1)
-    .filter((b) => a.node !== b.node && meet(a.box, b.box))
-    .map((b) => a.node.data + ' | ' + b.node.data));
-})()`;
+  return texts.flatMap((a, at) => texts.slice(at + 1).filter((b) => meet(a, b)).map((b) => a.text + ' | ' + b.text));
+})`;
 
 test('labels in the failure diagram do not overlap', { skip: withoutChromium }, async (t) => {
   const browser = Chromium.launch();
@@ -146,9 +170,43 @@ test('labels in the failure diagram do not overlap', { skip: withoutChromium }, 
     const viewport = { width: at % 2 === 0 ? 1400 : 400, height: 900, scheme: 'light' } as const;
     const page = await browser.open(pathToFileURL(file).href, viewport);
     assert.deepEqual(await page.evaluate(overlaps), []);
+    assert.equal(await page.overflow(), 0);
     assert.deepEqual(page.errors, []);
     await page.close();
   }
+});
+
+test('on a small laptop, the failure page opens on the last step with labelled messages, and a click selects another', {
+  skip: withoutChromium,
+}, async (t) => {
+  const isSecondVote = ({ violation, replay }: Failure): boolean =>
+    violation.rule.name === 'no-second-vote' && replay !== undefined;
+  const failure = failures.find(isSecondVote) ?? assert.fail();
+  const rows = rowsOf(failure);
+  const file = join(temporaryDirectory(), 'diagram.html');
+  writeFileSync(file, failureDiagram(wholeCluster(), failure));
+  const browser = Chromium.launch();
+  t.after(() => browser.close());
+
+  const viewport = { width: 1366, height: 650, scheme: 'light' } as const;
+  const page = await browser.open(pathToFileURL(file).href, viewport);
+
+  const caption = `document.querySelector('#seen')`;
+  const isShown = (step: number): string =>
+    `${caption}.textContent.startsWith('Step ${step},') && ${caption}.textContent.endsWith(${JSON.stringify(rows[step - 1]?.[2])})`;
+  await page.until(isShown(rows.length));
+  assert.ok(await page.evaluate(`${caption}.getBoundingClientRect().bottom <= innerHeight`));
+  const texts = (await page.evaluate<{ text: string }[]>(canvasTexts)).map(({ text }) => text);
+  for (const label of [/^vote\? t\d+$/, /^yes t\d+$/, /^The check fails here: no-second-vote$/])
+    assert.ok(
+      texts.some((text) => label.test(text)),
+      `${label} in ${texts.join(' | ')}`,
+    );
+  await page.click('#previous');
+  await page.until(isShown(rows.length - 1));
+  await page.click('#events button');
+  await page.until(`${isShown(1)} && diagram.canvases.scene.view.fromMs <= 0`);
+  assert.deepEqual(page.errors, []);
 });
 
 test('the HTML report of a failed cluster test opens its replay at the violation', {

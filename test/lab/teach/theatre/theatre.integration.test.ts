@@ -386,14 +386,14 @@ test(
 
 deepTest('a theatre link restores the state, and later actions can be undone', { skip }, () =>
   visit('scenario=guided/partition.txt&step=5', async (page) => {
-    assert.equal(await page.evaluate(`document.querySelector('#count').textContent`), '5 / 14');
+    assert.equal(await page.evaluate(`document.querySelector('#count').textContent`), '5 / 12');
     await page.click('#do-tick');
     assert.match(
       await page.evaluate(`document.querySelector('#card').textContent`),
       /deviated from the scenario/,
     );
     await page.click(buttonOf('back'));
-    assert.equal(await page.evaluate(`document.querySelector('#count').textContent`), '5 / 14');
+    assert.equal(await page.evaluate(`document.querySelector('#count').textContent`), '5 / 12');
   }),
 );
 

@@ -26,6 +26,11 @@ export interface DiagramData {
   readonly operations: OperationColumns;
   readonly faults: readonly FaultBand[];
   readonly leftOut: Omissions;
+  /**
+   * The real time of each step of a *stepwise* diagram, which shows a short trace with a label on every arrow. Its other
+   * times are not real, but give each step one millisecond.
+   */
+  readonly stepTimesMs?: readonly number[];
 }
 
 /** One row for each message that one node sent another, in the order in which they were sent. */
@@ -66,7 +71,10 @@ export interface Shape {
 export interface SpanColumns {
   readonly node: Column;
   readonly fromUs: Column;
-  /** The role name, as an index into `values`. Besides the Raft roles, the name can be `down` or `unknown`. */
+  /**
+   * The role name, as an index into `values`. Besides the Raft roles, the name can be `down`, `unknown` after a restart,
+   * or `unseen` where an incomplete trace does not reveal the role.
+   */
   readonly role: Column;
   readonly term: Column;
   /** The reason for the role change, the node's leader and its vote, as indexes into `values` (strings or null). */
@@ -83,6 +91,9 @@ export interface ProgressColumns {
   readonly commitIndex: Column;
   readonly appliedIndex: Column;
 }
+
+/** The term of a span if the trace does not reveal it. */
+export const noTerm = -1;
 
 /** The placeholder node index for events that concern the whole cluster rather than one node. */
 export const noNode = -1;

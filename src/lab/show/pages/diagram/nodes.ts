@@ -104,7 +104,7 @@ export class NodeStates {
   ): void {
     const span = this.#current[node];
     const votedFor = span !== undefined && span.term === term ? span.votedFor : null;
-    this.#beginSpan({ node, fromUs: atUs, role, term, leader, votedFor, reason });
+    this.#beginSpan({ node, fromUs: atUs, role, term, leader, votedFor, reason: reason || null });
   }
 
   /** Records that the node went down. It is shown as down until its next state is recorded. */

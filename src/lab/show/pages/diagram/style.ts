@@ -1,6 +1,21 @@
-/** Styles of the space-time diagram. Messages are legible on light and dark backgrounds. */
+/** The markup and styles of the space-time diagram. Messages are legible on light and dark backgrounds. */
 
-export const diagramStyle = `
+import { roleKeys } from '../../../../observe/pages/cluster/section.ts';
+import { timelineStyle } from '../../../../observe/pages/plot-style.ts';
+
+/** The parts that every page with a diagram has. The page adds `#help`, and the buttons `#previous` and `#next`. */
+export const diagramParts = {
+  overview:
+    '<canvas id="overview" aria-label="The whole run; the frame marks the range shown in the diagram" role="img"></canvas>',
+  plot: '<canvas id="plot" tabindex="0" role="application" aria-roledescription="space-time diagram" aria-label="Messages between nodes over time" aria-describedby="help"></canvas>',
+  zoomButtons: `<button type="button" id="closer" aria-label="Zoom in" title="zoom in (+)">+</button>
+<button type="button" id="farther" aria-label="Zoom out" title="zoom out (−)">−</button>
+<button type="button" id="all" title="the whole run (0)">all</button>`,
+  roleKeys:
+    `${roleKeys}<span><i class="down"></i>down</span><span><b class="cross">×</b> lost message, crash</span>` as string,
+} as const;
+
+export const diagramStyle: string = `${timelineStyle}
 :root { --m-pre-vote: #b07d10; --m-vote: #d9600f; --m-append: #1f64c8; --m-heartbeat: #7b8794;
   --m-snapshot: #8460c4; --m-read: #0f8a8a; --m-forward: #5b7f2b; --m-order: #c2348f;
   --m-probe: #a58a6b; --m-other: #8d6f6f; }
@@ -35,8 +50,8 @@ canvas { display: block; width: 100%; border-radius: .3rem; }
 .zoom { display: flex; flex-wrap: wrap; align-items: center; gap: .3rem; margin: .4rem 0 .2rem;
   font-size: .85rem; }
 .zoom button { min-width: 2.1rem; } .zoom output { margin-left: auto; }
-.legend i.pale { opacity: .4; } .legend i.bar { height: .3em; vertical-align: .2em; }
-.legend i.hatched { background: repeating-linear-gradient(135deg, var(--h) 0 2px, var(--panel) 2px 4px); }
+.legend i.bar { height: .3em; vertical-align: .2em; }
+.legend svg { margin-right: .35em; }
 .legend .cross { color: var(--down); } .legend .commit { color: var(--accent); }
 #help { font-size: .85rem; }
 #detail { border: 1px solid var(--line); border-radius: .5rem; padding: .6rem .8rem;

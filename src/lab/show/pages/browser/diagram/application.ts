@@ -1,7 +1,6 @@
 /** Handles user input on the space-time diagram page, and updates the page. */
 
 import { element } from '../../../../../observe/pages/browser/parts/data.ts';
-import { Tip } from '../../../../../observe/pages/browser/parts/tip.ts';
 import { firstAbove } from '../../../../model/collections.ts';
 import { Canvases } from './canvases.ts';
 import { chainOf, coneOf } from './causes.ts';
@@ -9,12 +8,10 @@ import { Controls, fillJumpMenu } from './controls.ts';
 import { DetailPanel } from './detail-panel.ts';
 import { EventsTable } from './events-table.ts';
 import { type FragmentTarget, readFragment, writeFragment } from './fragment.ts';
-import { listenToCanvas, listenToOverview } from './gestures.ts';
-import { hitAt } from './hit.ts';
+import { listenToInput } from './input.ts';
 import { type JumpCategory, jumpsOf, nextJumpTarget } from './jumps.ts';
-import { listenToKeys } from './keys.ts';
 import type { Model } from './model.ts';
-import { type CausalHighlight, msAt, type Scene, type Selection } from './scene.ts';
+import { type CausalHighlight, msAt, type Scene, type Selection, startTimeOf } from './scene.ts';
 import { formatRange, formatTimestamp } from './times.ts';
 
 /** The maximum visible time span after jumping to an event, in milliseconds. */
@@ -26,7 +23,6 @@ export class Application {
   readonly #controls: Controls;
   readonly #detail: DetailPanel;
   readonly #table: EventsTable;
-  readonly #tip = new Tip();
   readonly #jumps: readonly JumpCategory[];
   #debounceTimer = 0;
   /** The URL fragment that this page last wrote or navigated to. */
@@ -110,30 +106,12 @@ export class Application {
   }
 
   #listen(): void {
-    const { canvas, overview } = this.canvases;
-    listenToCanvas(canvas, this.#scene, {
-      onHover: (at) => this.#hover(at),
-      onClick: (x, y) => {
-        const hit = hitAt(this.#scene, x, y);
-        if (hit?.selection != null) this.select(hit.selection);
-        else if (this.#scene.selection !== null) this.select(null);
-      },
-    });
-    listenToOverview(overview, this.#scene);
-    listenToKeys(canvas, this.#scene, {
+    listenToInput(this.canvases, {
       select: (selection) => this.select(selection),
       show: (selection) => this.show(selection),
       step: (by) => this.step(by),
     });
-    const { view } = this.#scene;
-    const onClick = (selector: string, action: () => void): void =>
-      element(selector).addEventListener('click', action);
-    onClick('#closer', () => view.zoom(0.5, view.centreMs));
-    onClick('#farther', () => view.zoom(2, view.centreMs));
-    onClick('#all', () => view.all());
-    onClick('#next', () => this.step(1));
-    onClick('#previous', () => this.step(-1));
-    onClick('#first', () => this.step('first'));
+    element('#first').addEventListener('click', () => this.step('first'));
     const cone = element<HTMLInputElement>('#cone');
     cone.addEventListener('change', () => {
       this.#scene.isConeShown = cone.checked;
@@ -148,15 +126,6 @@ export class Application {
       this.#fragment = location.hash;
       this.#navigateTo(readFragment(location.hash));
     });
-  }
-
-  #hover(at: { readonly x: number; readonly y: number } | null): void {
-    const { canvas } = this.canvases;
-    const hit = at === null ? null : hitAt(this.#scene, at.x, at.y);
-    canvas.classList.toggle('on', hit?.selection != null);
-    if (at === null || hit === null) return this.#tip.hide();
-    const { left, top } = canvas.getBoundingClientRect();
-    this.#tip.show(hit.text, left + at.x, top + at.y);
   }
 
   /** Jumps to the next, previous or first event of the kind that is chosen in the "Go to" menu. */
@@ -301,31 +270,6 @@ function collapseToolsOnSmallScreens(): void {
   };
   isSmall.addEventListener('change', fold);
   fold();
-}
-
-/** The start time of the selected item, or null if the trace has no time for it. */
-export function startTimeOf(selection: Selection, { model }: Pick<Scene, 'model'>): number | null {
-  switch (selection.kind) {
-    case 'message':
-      return model.messages.sentMs[selection.message] ?? null;
-    case 'operation':
-      return selection.operation.invokedMs;
-    case 'span':
-      return selection.span.fromMs;
-    case 'mark':
-      return selection.mark.atMs;
-    case 'fault':
-      return selection.fault.fromMs;
-    case 'moment':
-      return selection.atMs;
-    case 'index': {
-      const firsts = model.progress.flatMap(({ atMs, lastIndex }) => {
-        const at = lastIndex.findIndex((last) => last >= selection.index);
-        return at < 0 ? [] : [atMs[at] ?? 0];
-      });
-      return firsts.length === 0 ? null : Math.min(...firsts);
-    }
-  }
 }
 
 /** The duration of the selected item, in milliseconds. */

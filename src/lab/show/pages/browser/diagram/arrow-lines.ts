@@ -28,13 +28,18 @@ export function lineOf(scene: Scene, message: number): Line {
     case 'sentUnseen':
       return [x2 - stubWidth, y2 - down * stubHeight, x2, y2];
     case 'inFlight':
+      if (model.isStepwise) return shortened([x1, y1, x1 + stubWidth, y2]);
       return [x1, y1, x1 + stubWidth, y1 + down * stubHeight];
-    case 'lost': {
+    case 'lost':
       if (x2 - x1 < 3) return [x1, y1, x1 + 9, y1 + down * 14];
-      const fraction = Math.max(0.55, 1 - 14 / Math.hypot(x2 - x1, y2 - y1));
-      return clip(layout, [x1, y1, x1 + (x2 - x1) * fraction, y1 + (y2 - y1) * fraction]);
-    }
+      return clip(layout, shortened([x1, y1, x2, y2]));
   }
+}
+
+/** Ends a line before it reaches the receiver. */
+function shortened([x1, y1, x2, y2]: Line): Line {
+  const fraction = Math.max(0.55, 1 - 14 / Math.hypot(x2 - x1, y2 - y1));
+  return [x1, y1, x1 + (x2 - x1) * fraction, y1 + (y2 - y1) * fraction];
 }
 
 /** The line of the drawn arrow with index `at`. */

@@ -5,6 +5,7 @@ import { chooseArrows, drawArrows, emptyDrawnArrows } from './draw-arrows.ts';
 import { drawDensity, drawOmittedRanges } from './draw-density.ts';
 import { drawAxis, drawFaults, drawLanes, drawNames } from './draw-lanes.ts';
 import { drawCone, drawIndex, drawMarks, drawMoment } from './draw-marks.ts';
+import { drawStepAxis, drawStepLabels } from './draw-steps.ts';
 import { applyFilter, defaultFilter, type Filter } from './filter.ts';
 import { layOut, operationLanes, rowsOf } from './layout.ts';
 import type { Model } from './model.ts';
@@ -15,6 +16,8 @@ import { sizeCanvas } from './size-canvas.ts';
 import { View } from './view.ts';
 
 const maxFaultRows = 4;
+/** In a stepwise diagram, the label of a fault may take this many steps. */
+const faultLabelSteps = 3;
 
 export class Canvases {
   readonly canvas: HTMLCanvasElement = element('#plot');
@@ -28,12 +31,16 @@ export class Canvases {
   frameMs = 0;
 
   constructor(model: Model) {
+    const faults = model.faults.map(({ fromMs, toMs }) => ({
+      fromMs,
+      toMs: model.isStepwise ? fromMs + faultLabelSteps : toMs,
+    }));
     this.scene = {
       model,
       view: new View(model.startMs, model.endMs, () => this.scheduleDraw()),
       palette: new Palette(),
       operations: operationLanes(model),
-      faultRows: rowsOf(model.faults, maxFaultRows),
+      faultRows: rowsOf(faults, maxFaultRows),
       layout: layOut(model, 800, 800, { faults: 0, operations: 0 }),
       shown: applyFilter(model, defaultFilter()),
       selection: null,
@@ -104,7 +111,8 @@ export class Canvases {
     context.fillRect(0, 0, width, height);
     chooseArrows(scene);
     drawOmittedRanges(context, scene);
-    drawAxis(context, scene);
+    if (scene.model.isStepwise) drawStepAxis(context, scene);
+    else drawAxis(context, scene);
     drawFaults(context, scene);
     drawCone(context, scene);
     drawDensity(context, scene);
@@ -112,7 +120,8 @@ export class Canvases {
     const names = drawLanes(context, scene);
     drawMarks(context, scene, names);
     if (scene.selection?.kind === 'index') drawIndex(context, scene, scene.selection.index);
-    drawMoment(context, scene);
+    if (scene.model.isStepwise) drawStepLabels(context, scene);
+    else drawMoment(context, scene);
     drawNames(context, scene);
     this.overview.draw();
     this.frames++;

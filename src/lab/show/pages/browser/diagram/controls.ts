@@ -131,6 +131,17 @@ export function fillJumpMenu(jumps: readonly JumpCategory[]): void {
   select.value = jumps.find(({ targets }) => targets.length > 0)?.name ?? '';
 }
 
+/** The legend of a diagram without filters: a sample arrow for each kind of message in it. */
+export function kindKeys({ messages }: Model): HTMLElement[] {
+  return groups
+    .filter((_, position) => messages.group.includes(position))
+    .map((group) => {
+      const key = document.createElement('span');
+      key.append(sampleOf(group), group.label);
+      return key;
+    });
+}
+
 const svg = 'http://www.w3.org/2000/svg';
 
 /** A sample arrow for the legend. */

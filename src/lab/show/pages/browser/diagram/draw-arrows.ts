@@ -103,7 +103,7 @@ export function drawArrows(context: CanvasRenderingContext2D, scene: Scene): voi
   });
   context.globalAlpha = 1;
   if (isFaint) drawRelated(context, scene);
-  if (drawn.count <= maxLabelled) drawLabels(context, scene);
+  if (drawn.count <= maxLabelled && !model.isStepwise) drawLabels(context, scene);
   context.restore();
 }
 

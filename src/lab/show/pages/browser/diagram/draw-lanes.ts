@@ -1,6 +1,7 @@
 /** Draws the time axis, faults, and a lane for each node with its role, operations and log. */
 
 import { firstAbove } from '../../../../model/collections.ts';
+import { noTerm } from '../../diagram/format.ts';
 import { drawOperations } from './draw-operations.ts';
 import { hatch } from './hatch.ts';
 import { describeRole } from './labels.ts';
@@ -101,7 +102,7 @@ function widthUntilNextFault(scene: Scene, at: number): number {
 }
 
 /** Truncates a label to the available width. Returns an empty string if too little would remain. */
-function truncateToWidth(
+export function truncateToWidth(
   context: CanvasRenderingContext2D,
   text: string,
   maxWidth: number,
@@ -157,7 +158,7 @@ function visibleSpans(scene: Scene, node: number): readonly Span[] {
   return visible;
 }
 
-const isPale = (role: string): boolean => ['follower', 'unknown', 'down'].includes(role);
+const isPale = (role: string): boolean => ['follower', 'unknown', 'unseen', 'down'].includes(role);
 
 function drawSpan(context: CanvasRenderingContext2D, scene: Scene, lane: Lane, span: Span): void {
   const { layout, palette } = scene;
@@ -219,10 +220,13 @@ function drawSpanName(
 function labelsOf({ role, term }: Span): readonly string[] {
   if (role === 'unknown') return ['up'];
   if (role === 'down') return ['down'];
-  return [`${describeRole(role)} · term ${term}`, `term ${term}`, `t${term}`];
+  const terms = term === noTerm ? [] : [`term ${term}`, `t${term}`];
+  if (role === 'unseen') return terms;
+  const name = describeRole(role);
+  return term === noTerm ? [name] : [`${name} · term ${term}`, `${name} t${term}`, ...terms];
 }
 
-function widestFitting(
+export function widestFitting(
   context: CanvasRenderingContext2D,
   texts: readonly string[],
   maxWidth: number,

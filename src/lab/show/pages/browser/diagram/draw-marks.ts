@@ -3,7 +3,7 @@
 import { firstAbove } from '../../../../model/collections.ts';
 import { noNode } from '../../diagram/format.ts';
 import type { PixelRange } from './draw-lanes.ts';
-import { type Scene, xOf } from './scene.ts';
+import { type Scene, startTimeOf, xOf } from './scene.ts';
 
 /** Commit index changes and snapshots are marked only while the view contains at most this many events. */
 const maxMarkedEvents = 160;
@@ -142,7 +142,7 @@ function drawCommitMarks(
   }
 }
 
-function drawOutlinedText(
+export function drawOutlinedText(
   context: CanvasRenderingContext2D,
   { palette }: Scene,
   text: string,
@@ -179,24 +179,8 @@ export function drawIndex(context: CanvasRenderingContext2D, scene: Scene, index
 /** Draws a vertical line at the start time of the selected item, unless the item has its own highlighting. */
 export function drawMoment(context: CanvasRenderingContext2D, scene: Scene): void {
   const { selection, layout, palette } = scene;
-  if (selection === null) return;
-  let atMs: number;
-  switch (selection.kind) {
-    case 'span':
-      atMs = selection.span.fromMs;
-      break;
-    case 'mark':
-      atMs = selection.mark.atMs;
-      break;
-    case 'fault':
-      atMs = selection.fault.fromMs;
-      break;
-    case 'moment':
-      atMs = selection.atMs;
-      break;
-    default:
-      return;
-  }
+  if (selection === null || !['span', 'mark', 'fault', 'moment'].includes(selection.kind)) return;
+  const atMs = startTimeOf(selection, scene) ?? 0;
   const x = Math.round(xOf(scene, atMs)) + 0.5;
   context.strokeStyle = palette.of('--accent');
   context.lineWidth = 1.5;

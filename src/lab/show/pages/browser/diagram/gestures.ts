@@ -78,9 +78,11 @@ function pinch(scene: Scene, previousXs: readonly number[], currentXs: readonly 
 }
 
 function wheel(event: WheelEvent, scene: Scene, x: number): void {
-  event.preventDefault();
   const lines = event.deltaMode === 1 ? 16 : 1;
   const isSideways = event.shiftKey || Math.abs(event.deltaX) > Math.abs(event.deltaY);
+  // A stepwise diagram is part of a longer page, which the wheel must scroll.
+  if (scene.model.isStepwise && !isSideways && !event.ctrlKey) return;
+  event.preventDefault();
   if (isSideways && !event.ctrlKey) {
     const delta = (event.deltaX || event.deltaY) * lines;
     scene.view.pan((delta * scene.view.spanMs) / scene.layout.width);
@@ -120,6 +122,7 @@ export function listenToOverview(overview: Overview, scene: Scene): void {
   canvas.addEventListener(
     'wheel',
     (event) => {
+      if (scene.model.isStepwise && !event.ctrlKey) return;
       event.preventDefault();
       const atMs = overview.msAt(event.clientX - canvas.getBoundingClientRect().left);
       scene.view.zoom(Math.exp(Math.max(-240, Math.min(240, event.deltaY)) * 0.0018), atMs);

@@ -110,6 +110,16 @@ export const groups: readonly Group[] = [
     isHiddenByDefault: true,
   },
   {
+    name: 'client',
+    label: 'client requests',
+    colour: '--ink',
+    dash: [],
+    width: 1.2,
+    head: 'barb',
+    help: 'reads, writes and compare-and-sets, and their replies',
+    isRoutine: true,
+  },
+  {
     name: 'other',
     label: 'other',
     colour: '--m-other',
@@ -129,6 +139,7 @@ const patterns: readonly (readonly [RegExp, string])[] = [
   [/snapshot/i, 'snapshot'],
   [/read_?index/i, 'read'],
   [/forward|proxy/i, 'forward'],
+  [/^((read|write|cas)(_ok)?|error)$/, 'client'],
   [/survey/i, 'probe'],
   [/timeout_?now|newer_?term|transfer/i, 'order'],
 ];

@@ -1,5 +1,6 @@
 /** Short names of messages, spans and operations. */
 
+import { noTerm } from '../../diagram/format.ts';
 import type { Model, Operation, Span } from './model.ts';
 
 /** A summary of a message, short enough to label its arrow. */
@@ -54,6 +55,7 @@ export function describeMessage(model: Model, message: number): string {
 
 /** Labels the remaining message types of the Raft course's wire format (docs/learn/course/wire.md). */
 function describeCourseMessage(type: string, field: (name: string) => unknown): string {
+  const textOf = (name: string): string => formatValue(field(name) ?? '');
   const yesOrNo = (name: string): string => (field(name) === true ? 'yes' : 'no');
   switch (type) {
     case 'RequestVoteResult':
@@ -67,6 +69,20 @@ function describeCourseMessage(type: string, field: (name: string) => unknown): 
     }
     case 'AppendEntriesResult':
       return `${yesOrNo('success')} t${field('term')}`;
+    case 'InstallSnapshot':
+      return `snapshot ${field('lastIncludedIndex')} @${field('offset')}, t${field('term')}`;
+    case 'InstallSnapshotResult':
+      return `result t${field('term')}`;
+    case 'read':
+      return `read ${textOf('key')}`;
+    case 'read_ok':
+      return `read_ok ${textOf('value')}`;
+    case 'write':
+      return `write ${textOf('key')}=${textOf('value')}`;
+    case 'cas':
+      return `cas ${textOf('key')} ${textOf('from')}→${textOf('to')}`;
+    case 'error':
+      return `error ${textOf('code')}`;
     default:
       return type;
   }
@@ -80,7 +96,11 @@ function describeAppend(prevIndex: unknown, entries: unknown): string {
   return last === first ? `append ${first}` : `append ${first}–${last}`;
 }
 
-const roles: { readonly [role: string]: string } = { preCandidate: 'pre-candidate' };
+const roles: { readonly [role: string]: string } = {
+  preCandidate: 'pre-candidate',
+  unknown: 'up, role unknown',
+  unseen: 'role not revealed',
+};
 
 export const describeRole = (role: string): string => roles[role] ?? role;
 
@@ -97,7 +117,8 @@ const reasons: { readonly [reason: string]: string } = {
 };
 
 export function describeSpan({ role, term, leader, votedFor, reason }: Span): string {
-  const parts = [role === 'unknown' ? 'up, role unknown' : `${describeRole(role)}, term ${term}`];
+  const termText = term === noTerm || role === 'unknown' ? '' : `, term ${term}`;
+  const parts = [describeRole(role) + termText];
   if (role === 'follower' && leader !== null) parts.push(`follows ${leader}`);
   if (votedFor !== null && role !== 'leader') parts.push(`has voted for ${votedFor}`);
   const why = reason === null ? undefined : reasons[reason];

@@ -26,6 +26,8 @@ export const bandHeight = 19;
 export const faultRowHeight = 15;
 export const operationRowHeight = 5;
 export const maxOperationRows = 3;
+/** The space between the lanes of a stepwise diagram holds three lines of text. */
+const stepGap = 44;
 
 export function layOut(
   model: Model,
@@ -35,20 +37,21 @@ export function layOut(
 ): Layout {
   const isNarrow = width < 600;
   const axisBottom = 24;
-  const lanesTop = axisBottom + rows.faults * faultRowHeight + 18;
+  const lanesTop = axisBottom + rows.faults * faultRowHeight + (model.isStepwise ? 6 : 18);
   const strip = rows.operations === 0 ? 0 : rows.operations * operationRowHeight + 2;
   const block = bandHeight + strip;
   const count = Math.max(1, model.nodes.length);
   const targetHeight = Math.max(360, Math.min(windowHeight * (isNarrow ? 0.6 : 0.66), 760));
   // Round to whole pixels: fractional coordinates are blurred, and slower to draw.
   const availableGap = Math.floor((targetHeight - lanesTop) / count - block);
-  const gap = Math.min(130, Math.max(isNarrow ? 30 : 38, availableGap));
+  const timeGap = Math.min(130, Math.max(isNarrow ? 30 : 38, availableGap));
+  const gap = model.isStepwise ? stepGap : timeGap;
   const lanes = Array.from({ length: count }, (_, at) => {
     const top = lanesTop + at * (block + gap);
     return { top, bandBottom: top + bandHeight, bottom: top + block };
   });
   const maxNameLength = model.nodes.reduce((max, name) => Math.max(max, name.length), 2);
-  const height = (lanes.at(-1)?.bottom ?? lanesTop) + gap;
+  const height = (lanes.at(-1)?.bottom ?? lanesTop) + (model.isStepwise ? gap * 0.75 : gap);
   return {
     width,
     height,

@@ -94,8 +94,9 @@ export class Model {
   readonly nodes: readonly string[];
   readonly startMs: number;
   readonly endMs: number;
-  readonly source: string;
-  readonly about: DiagramData['about'];
+  /** See `DiagramData.stepTimesMs`. */
+  readonly isStepwise: boolean;
+  readonly stepTimesMs: readonly number[];
   readonly messages: Messages;
   /** For each node, the periods in which its role, term, leader and vote were constant, sorted by time. */
   readonly spans: readonly (readonly Span[])[];
@@ -111,8 +112,8 @@ export class Model {
     this.nodes = data.nodes;
     this.startMs = data.startUs / 1000;
     this.endMs = Math.max(data.endUs / 1000, this.startMs + 1);
-    this.source = data.source;
-    this.about = data.about;
+    this.isStepwise = data.stepTimesMs !== undefined;
+    this.stepTimesMs = data.stepTimesMs ?? [];
     this.leftOut = data.leftOut;
     this.#values = data.values;
     this.#shapes = data.shapes.map((shape) => ({

@@ -40,6 +40,7 @@ const roleVariables: { readonly [role: string]: string } = {
   learner: '--learner',
   down: '--down',
   unknown: '--line',
+  unseen: '--panel',
 };
 
 const faultVariables: { readonly [kind: string]: string } = {

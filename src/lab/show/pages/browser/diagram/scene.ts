@@ -65,3 +65,28 @@ export function laneAt(scene: Scene, y: number): number | null {
   const at = scene.layout.lanes.findIndex(({ top, bottom }) => y >= top - 2 && y <= bottom + 2);
   return at < 0 ? null : at;
 }
+
+/** The start time of the selected item, or null if the trace has no time for it. */
+export function startTimeOf(selection: Selection, { model }: Pick<Scene, 'model'>): number | null {
+  switch (selection.kind) {
+    case 'message':
+      return model.messages.sentMs[selection.message] ?? null;
+    case 'operation':
+      return selection.operation.invokedMs;
+    case 'span':
+      return selection.span.fromMs;
+    case 'mark':
+      return selection.mark.atMs;
+    case 'fault':
+      return selection.fault.fromMs;
+    case 'moment':
+      return selection.atMs;
+    case 'index': {
+      const firsts = model.progress.flatMap(({ atMs, lastIndex }) => {
+        const at = lastIndex.findIndex((last) => last >= selection.index);
+        return at < 0 ? [] : [atMs[at] ?? 0];
+      });
+      return firsts.length === 0 ? null : Math.min(...firsts);
+    }
+  }
+}

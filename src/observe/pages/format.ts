@@ -78,3 +78,10 @@ function formatBytes(value: number): string {
   if (value < 1e6) return `${formatDigits(value / 1e3)} kB`;
   return value < 1e9 ? `${formatDigits(value / 1e6)} MB` : `${formatDigits(value / 1e9)} GB`;
 }
+
+/** Rounds up to one of `factors` times a power of ten. Returns 1 unless the value is positive. */
+export function roundUp(value: number, factors: readonly number[] = [1, 2, 5]): number {
+  if (!(value > 0)) return 1;
+  const power = 10 ** Math.floor(Math.log10(value));
+  return power * (factors.find((factor) => factor * power >= value * (1 - 1e-9)) ?? 10);
+}

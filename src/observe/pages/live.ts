@@ -3,8 +3,9 @@
  * `/status` (live-status.ts) and `/metrics` every second. The HTML embeds no data, so it is identical on all nodes.
  */
 
+import { roleKeys } from './cluster/section.ts';
 import { renderPage } from './page.ts';
-import { plotStyle } from './plot-style.ts';
+import { plotStyle, timelineStyle } from './plot-style.ts';
 import { logKeys, logStyle } from './shown-log.ts';
 
 const roles = ['leader', 'follower', 'pre-candidate', 'candidate', 'learner', 'down'];
@@ -24,10 +25,9 @@ ${roles.map((role) => `.role.${role} { background: var(--${role}); }`).join('\n'
 main.stale > section:not(#answer) { opacity: .5; }
 .columns { display: grid; grid-template-columns: minmax(0, 5fr) minmax(0, 6fr); gap: 0 2rem; }
 @media (max-width: 760px) { .columns { grid-template-columns: minmax(0, 1fr); } }
-section svg { display: block; width: 100%; }
+section svg, #timeline { display: block; width: 100%; }
 svg text { fill: var(--ink); font: 12px/1 system-ui, sans-serif; }
-svg text.soft { fill: var(--soft); } svg text.on { fill: var(--paper); font-weight: 600; }
-svg text.on.pre-candidate, svg text.on.candidate { fill: var(--on-bright); }
+svg text.soft { fill: var(--soft); }
 #sight { margin: 0; }
 #explanation { list-style: none; margin: .3rem 0; padding: 0; }
 #explanation li { padding: .12rem 0; overflow-wrap: anywhere; }
@@ -44,7 +44,7 @@ svg text.on.pre-candidate, svg text.on.candidate { fill: var(--on-bright); }
 .ranges button[aria-pressed=true] { border-color: var(--accent); color: var(--accent); }
 details { margin: .3rem 0; } summary { cursor: pointer; color: var(--soft); font-size: .9rem; }
 table { font-size: .9rem; } #changes :nth-child(n + 4) { text-align: left; }
-${plotStyle}${logStyle}
+${plotStyle}${timelineStyle}${logStyle}
 footer { margin: 2rem 0 1rem; font-size: .85rem; color: var(--soft); }
 `;
 
@@ -75,8 +75,8 @@ const body = `
 <h2>Health</h2><ul id="checks"></ul></div>
 </section>
 <section><div class="title"><h2>Roles and terms</h2><div class="ranges" id="ranges"></div></div>
-<svg id="timeline" role="img" aria-label="Roles, leaders and terms over time"></svg>
-<div class="legend" id="roles"></div>
+<canvas id="timeline" role="img" aria-label="Roles, leaders and terms over time"></canvas>
+<div class="legend">${roleKeys}<span><i class="down"></i>node did not respond</span><span>other lanes: the leaders that this node followed</span></div>
 <details><summary>The latest changes</summary><div class="scroll tall"><table id="changes"></table>
 </div></details></section>
 <section><h2>Logs</h2><div id="logs"></div>

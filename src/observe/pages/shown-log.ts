@@ -78,7 +78,7 @@ ${['leader', 'follower', 'pre-candidate', 'candidate', 'learner']
   display: flex; flex-direction: column; justify-content: center; overflow: hidden; }
 .cell b { font-weight: 600; overflow: hidden; text-overflow: ellipsis; } .cell small { font-size: 10.5px; }
 .cell.committed { background: var(--term); color: var(--paper); border-style: solid; }
-.cell.applied { box-shadow: inset 0 -3px 0 var(--ink); }
+.cell.applied { box-shadow: inset 0 -2px 0 var(--ink), inset 0 -3px 0 var(--paper); }
 .cell.not-durable { border-style: dotted; background: none; color: var(--ink); }
 .cell.noop b { font-weight: 400; font-style: italic; }
 .cell.membership { border-radius: 1rem; } .cell.membership b { font-size: 10.5px; }

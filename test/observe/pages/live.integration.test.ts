@@ -242,7 +242,14 @@ deepTest(
     assert.equal(await page.evaluate(text('h1')), node, 'the last status is still shown');
     cluster.processes.resumeAll();
     await page.until(`document.querySelector('#silence').hidden`);
-    await page.until(`document.querySelector('#timeline .silence') !== null`);
+    await page.until(`(() => {
+      const timeline = document.querySelector('#timeline');
+      const { left, right, top } = timeline.getBoundingClientRect();
+      return Array.from({ length: right - left }, (_, x) => left + x).some((clientX) => {
+        timeline.dispatchEvent(new PointerEvent('pointermove', { clientX, clientY: top + 18 }));
+        return [...document.querySelectorAll('.tip')].some((it) => /no answer for/.test(it.textContent));
+      });
+    })()`);
     await page.close();
   },
 );

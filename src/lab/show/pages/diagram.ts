@@ -27,12 +27,11 @@ export function renderDiagram({ title, header, events, links }: Diagram): string
     script: new URL('./browser/diagram.js', import.meta.url),
     data,
     body: [
-      navigation(links),
-      `<h1>${escapeHtml(title)}</h1>`,
-      summary(data),
+      `<header><h1>${escapeHtml(title)}</h1>${navigation(links)}</header>`,
       notice(data.leftOut),
       controls,
       drawing,
+      summary(data),
       table,
     ].join('\n'),
   });
@@ -48,7 +47,15 @@ function navigation(links: Diagram['links']): string {
   )}<a aria-current="page">space-time diagram</a></nav>`;
 }
 
-function summary({ messages, nodes, startUs, endUs, operations, about }: DiagramData): string {
+function summary({
+  messages,
+  nodes,
+  startUs,
+  endUs,
+  operations,
+  about,
+  leftOut,
+}: DiagramData): string {
   const lastedMs = (endUs - startUs) / 1000;
   const lasted =
     lastedMs < 1000 ? `${Math.round(lastedMs)} ms` : `${(lastedMs / 1000).toFixed(2)} s`;
@@ -57,6 +64,9 @@ function summary({ messages, nodes, startUs, endUs, operations, about }: Diagram
     `${nodes.length === 1 ? '1 node' : between} in ${lasted}`,
     ...(operations.count > 0 ? [count(operations.count, 'operation')] : []),
     ...about.map(([name, value]) => `${name}: ${value}`),
+    ...(leftOut.contents > 0
+      ? [`This page truncates ${count(leftOut.contents, 'long value')}.`]
+      : []),
   ];
   return `<p class="soft">${facts.map(escapeHtml).join(' · ')}</p>`;
 }
@@ -74,13 +84,9 @@ function notice(leftOut: Omissions): string {
     leftOut.progressUs > 0 &&
       `log index changes that are closer together than ${leftOut.progressUs / 1000} ms`,
   ].filter((part) => part !== false);
-  const cut =
-    leftOut.contents === 0
-      ? ''
-      : `<p class="soft">This page truncates ${count(leftOut.contents, 'long value')}.</p>`;
-  if (parts.length === 0) return cut;
+  if (parts.length === 0) return '';
   const text = `The run is too large to show in full. Omitted: ${parts.join('; ')}.`;
-  return `<p class="left-out">${escapeHtml(text)}</p>${cut}`;
+  return `<p class="left-out">${escapeHtml(text)}</p>`;
 }
 
 function count(number: number, thing: string): string {
@@ -104,8 +110,8 @@ const controls = `<details id="tools" open><summary>Go to, search, filter</summa
 <input id="search" type="search" size="14" placeholder="text in messages" aria-label="Text in messages" autocomplete="off">
 <output id="found" class="soft"></output></fieldset>
 </div></details>
-<div class="kinds scroll" id="kinds" role="group" aria-label="Kinds of messages: legend and filter"></div>
-<div class="kinds scroll" id="nodes" role="group" aria-label="Nodes: filter"></div>`;
+<div class="filters"><div class="kinds scroll" id="kinds" role="group" aria-label="Kinds of messages: legend and filter"></div>
+<div class="kinds scroll" id="nodes" role="group" aria-label="Nodes: filter"></div></div>`;
 
 const drawing = `<div class="drawing">
 <div class="pictures">

@@ -14,7 +14,7 @@ import { diagramOf } from './failure-events.ts';
 import type { Failure, Stage } from './stage.ts';
 
 const style = `${diagramStyle}${momentStyle}
-body { max-width: 1500px; margin-top: .5rem; }
+body { max-width: 1500px; }
 .facts { columns: 28rem 2; gap: 2rem; margin-bottom: .5rem; line-height: 1.35; }
 .fact { grid-template-columns: 4.8rem minmax(0, 1fr); white-space: pre-wrap; margin: 0; padding-block: .08rem; }
 .facts > * { break-inside: avoid; }

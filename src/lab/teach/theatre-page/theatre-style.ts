@@ -156,10 +156,13 @@ dialog input[type="search"] { width: 100%; }
 @media (min-width: 961px) and (max-height: 860px) {
   .play { display: grid; grid-template: minmax(0, 1fr) auto / minmax(0, 1fr) fit-content(50%); }
   .logs { grid-area: 1 / 2; max-height: none; min-width: 19rem; } .tools { grid-area: 2 / 1 / auto / span 2; }
-  .log-table { --entry-width: minmax(1.65rem, 3.1rem); width: auto; }
+  .log-table { --entry-width: minmax(1.65rem, 2.9rem); width: auto; }
   .key .legend { grid-template-columns: none; contain: inline-size; }
   #card { max-height: 78%; } .side { min-height: 6rem; flex-basis: 6rem; }
-  #card:has(.ending) { max-height: none; } #card:has(.ending) + .side { min-height: 2.2rem; flex-basis: 2.2rem; overflow: hidden; }
+  #card h2 { font-size: 1.1rem; } .story p { font-size: 1rem; } .ending { font-size: .9rem; line-height: 1.35; }
+  /* The summary of the last step takes the space of the trace. */
+  .words:has(.ending):has(#script:not([hidden])) {
+    #card { max-height: none; } .side { min-height: 2.2rem; flex-basis: 2.2rem; overflow: hidden; } }
 }
 @media (max-width: 960px) {
   body { padding: .6rem .8rem 5.4rem; height: auto; display: block; }

@@ -17,9 +17,8 @@ import { retentionMs, SampleFeed } from './cluster/sample-feed.ts';
 import { element } from './parts/data.ts';
 import { draw, shape } from './parts/shapes.ts';
 import { showTips, Tip } from './parts/tip.ts';
-import { Brush } from './plots/brush.ts';
 import { LanesPlot } from './plots/lanes-plot.ts';
-import type { Plot } from './plots/plot.ts';
+import { type Plot, paint } from './plots/plot.ts';
 
 /** The page polls this long after each scheduled sampling time, so that every node has recorded its new sample. */
 const pollOffsetMs = 100;
@@ -35,7 +34,6 @@ interface PageState extends InferredTimeline {
 const feed = new SampleFeed();
 const tip = new Tip();
 const momentView = new MomentView(freezeAt, (node) => feed.pageOf(node));
-const plotsByCanvas = new WeakMap<EventTarget, { readonly plot: Plot; readonly brush: Brush }>();
 let pageState: PageState | null = null;
 /** The time at which the user has frozen the display; null while the page follows the live run. */
 let frozenAtMs: number | null = null;
@@ -110,9 +108,8 @@ function showPlots({ history, lanes, faults, range }: PageState, atMs: number): 
   for (const canvas of document.querySelectorAll('canvas')) {
     const plot = plots[canvas.dataset['plot'] ?? ''];
     if (plot === undefined) continue;
-    const brush = new Brush(canvas, plot.heightPx, range);
-    plot.draw(brush);
-    plotsByCanvas.set(canvas, { plot, brush });
+    const brush = paint(canvas, plot, range, tip);
+    canvas.onclick = ({ offsetX }) => freezeAt(brush.timeAt(offsetX));
     mark.style.transform = `translateX(${brush.x(atMs)}px)`;
   }
 }
@@ -154,17 +151,6 @@ function showUnreachableBanner(hasResponded: boolean): void {
   if (silence.textContent !== text) silence.textContent = text;
 }
 
-const plotsBox = element('#time');
-plotsBox.addEventListener('pointermove', ({ target, offsetX, offsetY, clientX, clientY }) => {
-  const hovered = target && plotsByCanvas.get(target);
-  const text = hovered?.plot.describe(hovered.brush.timeAt(offsetX), offsetY) ?? '';
-  if (text === '') tip.hide();
-  else tip.show(text, clientX, clientY);
-});
-plotsBox.addEventListener('click', ({ target, offsetX }) => {
-  const hovered = target && plotsByCanvas.get(target);
-  if (hovered) freezeAt(hovered.brush.timeAt(offsetX));
-});
 element('#live').addEventListener('click', () =>
   freezeAt(frozenAtMs === null ? (pageState?.range.toMs ?? null) : null),
 );

@@ -9,11 +9,13 @@ import { Plots } from './live/plots.ts';
 import { parseMetrics } from './live/prometheus-text.ts';
 import { StatusHistory } from './live/status-history.ts';
 import { maxPoints } from './live/time-series.ts';
-import { timelineHeight, timelineShapes } from './live/timeline.ts';
+import { lanesOf } from './live/timeline.ts';
 import { element } from './parts/data.ts';
 import { drawLogs } from './parts/logs.ts';
-import { draw, drawSvg, legendKey, row, type Shape, shape } from './parts/shapes.ts';
-import { showTips } from './parts/tip.ts';
+import { draw, drawSvg, row, type Shape, shape } from './parts/shapes.ts';
+import { showTips, Tip } from './parts/tip.ts';
+import { LanesPlot } from './plots/lanes-plot.ts';
+import { paint } from './plots/plot.ts';
 
 const pollIntervalMs = 1000;
 /** A page in a hidden tab polls less often. */
@@ -29,6 +31,7 @@ const ranges = [
 ] as const;
 
 const statusHistory = new StatusHistory();
+const tip = new Tip();
 const plots = new Plots(nodePlots);
 let range: number | null = 5;
 let lastStartedMs = 0;
@@ -102,7 +105,7 @@ function show(): void {
   const nowMs = statusHistory.nodeMs(performance.now());
   showHead(status, nowMs);
   showCluster(status);
-  showTimeline(nowMs);
+  showTimeline(status.node, nowMs);
   showLogs(status);
   plots.draw(nowMs);
 }
@@ -186,7 +189,7 @@ function progressNoteShapes({ node, leader, members }: LiveStatus): Shape[] {
   ];
 }
 
-function showTimeline(nowMs: number): void {
+function showTimeline(node: string, nowMs: number): void {
   draw(
     element('#ranges'),
     ranges.map(({ minutes, says: label }) =>
@@ -202,9 +205,8 @@ function showTimeline(nowMs: number): void {
   const knownMs = Math.max(10_000, nowMs - firstMs);
   const rangeMs = range === null ? knownMs : Math.min(knownMs, range * 60_000);
   const shown = { fromMs: nowMs - rangeMs, toMs: nowMs };
-  drawSvg(element('#timeline'), timelineHeight, (width) =>
-    timelineShapes(changes, silences, shown, width),
-  );
+  const plot = new LanesPlot(lanesOf(node, changes, silences, nowMs), [], { formatTime });
+  paint(element<HTMLCanvasElement>('#timeline'), plot, shown, tip);
   const head = row('th', ['when', 'role', 'term', 'leader', 'why']);
   const latest = changes.slice(-100).toReversed();
   draw(element('#changes'), [
@@ -226,12 +228,6 @@ function showLogs(status: LiveStatus): void {
   draw(element('#figures'), indexTableShapes(status));
 }
 
-const roleLegend = ['leader', 'follower', 'pre-candidate', 'candidate'].map((role) =>
-  legendKey({ style: `background:var(--${role})` }, role),
-);
-const silenceKey = legendKey({ style: 'border:1px dashed var(--down)' }, 'node did not respond');
-draw(element('#roles'), [...roleLegend, silenceKey]);
-
 element('#ranges').addEventListener('click', ({ target }) => {
   const minutes = target instanceof Element ? target.getAttribute('data-minutes') : null;
   if (minutes === null) return;
@@ -240,6 +236,6 @@ element('#ranges').addEventListener('click', ({ target }) => {
 });
 addEventListener('resize', show);
 document.addEventListener('visibilitychange', show);
-showTips();
+showTips(tip, 'canvas');
 
 void watch();

@@ -459,3 +459,32 @@ test(
       { viewport: { ...desktop, width: 1366, height: 650 } },
     ),
 );
+
+for (const figure of ['d', 'e']) {
+  test(
+    `on a small laptop, the last step of Figure 8 (${figure}) shows five logs and the whole summary, also after a reload`,
+    { skip },
+    () =>
+      visit(
+        `scenario=guided/figure-8-${figure}.txt`,
+        async (page) => {
+          await press(page, 'End');
+          await page.until(`document.querySelector('#card .ending')`);
+          const loaded = page.waitForEvent('Page.loadEventFired');
+          await page.send('Page.reload');
+          await loaded;
+          await page.until(`document.querySelector('#card .ending')`);
+          assert.equal(
+            await page.evaluate(`document.querySelectorAll('#logs [data-node]').length`),
+            5,
+          );
+          const scrolling = await page.evaluate(`['#card', '.logs', '#logs'].filter((part) => {
+          const { scrollHeight, clientHeight, scrollWidth, clientWidth } = document.querySelector(part);
+          return scrollHeight > clientHeight || scrollWidth > clientWidth;
+        })`);
+          assert.deepEqual(scrolling, []);
+        },
+        { viewport: { ...desktop, width: 1366, height: 650 } },
+      ),
+  );
+}

@@ -6,9 +6,9 @@
 import { guideUrlOf, MomentView } from '../../../../observe/pages/browser/cluster/moment-view.ts';
 import { element, readData } from '../../../../observe/pages/browser/parts/data.ts';
 import { draw, type Shape, shape } from '../../../../observe/pages/browser/parts/shapes.ts';
-import { showTips } from '../../../../observe/pages/browser/parts/tip.ts';
-import { Brush } from '../../../../observe/pages/browser/plots/brush.ts';
+import { showTips, Tip } from '../../../../observe/pages/browser/parts/tip.ts';
 import { LanesPlot } from '../../../../observe/pages/browser/plots/lanes-plot.ts';
+import { paint } from '../../../../observe/pages/browser/plots/plot.ts';
 import { type EntryId, headline } from '../../../../observe/pages/cluster/moment.ts';
 import type { Action, PlayData, PlayResult, PlayState, RequestRow } from '../play/protocol.ts';
 import { pollIntervalMs } from '../play/protocol.ts';
@@ -23,6 +23,7 @@ const noResponse: PlayResult = {
 };
 
 const guideUrl = guideUrlOf(readData<PlayData>().guide);
+const tip = new Tip();
 const view = new MomentView(hold, () => null);
 const controls = new Controls(perform);
 const experiments = new Experiments(perform);
@@ -81,8 +82,7 @@ function show(): void {
   showRequests(requests, marked);
   showAlerts(state);
   view.show({ ...shown, range, events, note, guideUrl, marked });
-  const plot = new LanesPlot(lanes, faults);
-  plot.draw(new Brush(element<HTMLCanvasElement>('canvas'), plot.heightPx, range));
+  paint(element<HTMLCanvasElement>('canvas'), new LanesPlot(lanes, faults), range, tip);
   controls.show(state);
   experiments.show(state);
   messageDots.show(heldMs === null && result === null ? state : null);
@@ -152,5 +152,5 @@ element('#live').addEventListener('click', () =>
   hold(heldMs === null ? (state?.range.toMs ?? null) : null),
 );
 addEventListener('resize', show);
-showTips();
+showTips(tip, 'canvas');
 void poll();

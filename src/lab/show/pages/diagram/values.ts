@@ -7,7 +7,7 @@ const maxValueChars = 4000;
 const maxChars = 24_000_000;
 
 /** The placeholder that replaces new values once the table has reached its total size limit. */
-export const omittedPlaceholder = '(omitted: the page reached its size limit)';
+const omittedPlaceholder = '(omitted: the page reached its size limit)';
 
 export class ValueTable {
   readonly list: unknown[] = [];

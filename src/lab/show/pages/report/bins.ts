@@ -1,6 +1,6 @@
 /** Counts a run's operations and messages per time interval (bin), for the report's plots. */
 
-import { niceCeiling } from './formatting.ts';
+import { roundUp } from '../../../../observe/pages/format.ts';
 import { outcomeOf, type ReportInput } from './input.ts';
 
 /** Each array has one count per time bin, from the start of the run. */
@@ -31,7 +31,7 @@ export interface Bins {
 const targetBinCount = 60;
 
 export function binsOf({ durationMs, operations, bound, sends }: ReportInput): Bins {
-  const widthMs = niceCeiling(Math.max(durationMs, 100) / targetBinCount);
+  const widthMs = roundUp(Math.max(durationMs, 100) / targetBinCount);
   const count = Math.max(1, Math.round(durationMs / widthMs));
   const zeros = (): number[] => new Array<number>(count).fill(0);
   const add = (bins: number[], timeMs: number): void => {

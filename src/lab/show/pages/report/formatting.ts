@@ -25,14 +25,6 @@ export function percent(fraction: number): string {
   return `${(Math.floor(1000 * fraction + 1e-9) / 10).toFixed(1)} %`;
 }
 
-/** Rounds a positive value up to 1, 2 or 5 times a power of ten. */
-export function niceCeiling(value: number): number {
-  const power = 10 ** Math.floor(Math.log10(value));
-  // The comparison tolerates floating-point error in the power of ten.
-  const nice = [1, 2, 5, 10].map((factor) => factor * power);
-  return nice.find((it) => it >= value * (1 - 1e-9)) ?? 10 * power;
-}
-
 /** Explains requests that succeeded although the injected faults left no way to serve them. */
 export function whyAnsweredAnyway(
   answersAlone: boolean | 'sometimes',

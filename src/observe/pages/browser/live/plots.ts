@@ -5,7 +5,7 @@ import { element } from '../parts/data.ts';
 import { draw, type Shape, shape } from '../parts/shapes.ts';
 import { Tip } from '../parts/tip.ts';
 import { BinsPlot } from '../plots/bins-plot.ts';
-import { Brush } from '../plots/brush.ts';
+import { paint } from '../plots/plot.ts';
 import type { Sample, Scrape } from './prometheus-text.ts';
 import { Line, type Source } from './time-series.ts';
 
@@ -24,7 +24,7 @@ export interface PlotSpec {
 }
 
 /** The theme colours of a plot's first and second lines. */
-export const primaryColour = 'accent';
+const primaryColour = 'accent';
 export const secondaryColour = 'candidate';
 
 export const rate = (
@@ -101,15 +101,8 @@ export class Plots {
       label: (value) => formatValue(value, unit),
     });
     const shownMs = Math.min(maxShownMs, Math.max(minShownMs, -(times[0] ?? 0)));
-    const brush = new Brush(canvas, heightPx, { fromMs: -shownMs, toMs: 0 });
-    plot.draw(brush);
+    paint(canvas, plot, { fromMs: -shownMs, toMs: 0 }, this.#tip);
     canvas.ariaLabel += `, in the last ${formatDuration(shownMs)}`;
-    canvas.onpointerleave = () => this.#tip.hide();
-    canvas.onpointermove = ({ offsetX, clientX, clientY }) => {
-      const text = plot.describe(brush.timeAt(offsetX));
-      if (text === '') this.#tip.hide();
-      else this.#tip.show(text, clientX, clientY);
-    };
   }
 }
 

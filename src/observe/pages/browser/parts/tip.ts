@@ -10,8 +10,9 @@ export class Tip {
     document.body.append(this.#box);
   }
 
-  /** Shows the tooltip near the pointer position (`x`, `y`), in viewport coordinates. */
+  /** Shows the tooltip near the pointer position (`x`, `y`), in viewport coordinates. An empty text hides it. */
   show(text: string, x: number, y: number): void {
+    if (text === '') return this.hide();
     const box = this.#box;
     if (box.textContent !== text) box.textContent = text;
     box.hidden = false;
@@ -33,7 +34,6 @@ export function showTips(tip: Tip = new Tip(), except: string | null = null): vo
     if (!(target instanceof Element) || (except !== null && target.closest(except) !== null))
       return;
     const text = target.closest('[data-tip]')?.getAttribute('data-tip') ?? '';
-    if (text === '') tip.hide();
-    else tip.show(text, clientX, clientY);
+    tip.show(text, clientX, clientY);
   });
 }

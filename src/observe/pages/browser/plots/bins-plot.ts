@@ -1,7 +1,8 @@
 /** Plots series with one value per time interval, such as throughput, availability or messages per operation. */
 
+import { roundUp } from '../../format.ts';
 import type { Curve, Fault, Span } from '../../timeline.ts';
-import { type Brush, roundUp } from './brush.ts';
+import type { Brush } from './brush.ts';
 import type { Plot } from './plot.ts';
 
 /** The area between two curves. */

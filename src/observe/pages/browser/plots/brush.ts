@@ -1,6 +1,8 @@
 /** Draws the common parts of a plot: frame, time axis, and faults in the background. */
 
+import { roundUp } from '../../format.ts';
 import { type Fault, faultClass, type Span } from '../../timeline.ts';
+import { sizeCanvas } from './size-canvas.ts';
 
 export const left = 62;
 export const right = 8;
@@ -21,7 +23,7 @@ export class Brush {
   readonly #style: CSSStyleDeclaration;
 
   constructor(canvas: HTMLCanvasElement, height: number, view: Span) {
-    const context = canvas.getContext('2d');
+    const context = sizeCanvas(canvas, canvas.clientWidth, height);
     if (context === null) throw new Error('the canvas has no 2D context');
     this.context = context;
     this.width = canvas.clientWidth;
@@ -30,11 +32,6 @@ export class Brush {
     this.plotHeight = height - top - bottom;
     this.#view = view;
     this.#style = getComputedStyle(document.documentElement);
-    const scale = devicePixelRatio;
-    canvas.style.height = `${height}px`;
-    canvas.width = Math.round(this.width * scale);
-    canvas.height = Math.round(height * scale);
-    context.setTransform(scale, 0, 0, scale, 0, 0);
     context.font = '12px system-ui, sans-serif';
     context.textBaseline = 'middle';
   }
@@ -91,7 +88,8 @@ export class Brush {
     context.fillText(text, left - 7, y, left - 8);
   }
 
-  timeAxis(): void {
+  /** @param formatTime labels a tick; by default, with the seconds since time 0 */
+  timeAxis(formatTime?: (ms: number) => string): void {
     const { context } = this;
     const { fromMs, toMs } = this.#view;
     const maxTicks = Math.max(3, Math.floor(this.plotWidth / 90));
@@ -109,7 +107,7 @@ export class Brush {
       const x = Math.round(this.x(tick * step)) + 0.5;
       context.moveTo(x, y);
       context.lineTo(x, y + 4);
-      const text = `${((tick * step) / 1000).toFixed(digits)} s`;
+      const text = formatTime?.(tick * step) ?? `${((tick * step) / 1000).toFixed(digits)} s`;
       // Keep the label inside the canvas.
       const half = context.measureText(text).width / 2;
       context.fillText(text, Math.min(this.width - half, x), y + 12);
@@ -170,11 +168,4 @@ function mergeOverlapping(faults: readonly Fault[]): { fromMs: number; toMs: num
     else merged.push({ fromMs, toMs });
   }
   return merged;
-}
-
-/** Rounds up to one of `factors` times a power of ten. Returns 1 unless the value is positive. */
-export function roundUp(value: number, factors: readonly number[] = [1, 2, 5]): number {
-  if (!(value > 0)) return 1;
-  const power = 10 ** Math.floor(Math.log10(value));
-  return power * (factors.find((factor) => factor * power >= value * (1 - 1e-9)) ?? 10);
 }

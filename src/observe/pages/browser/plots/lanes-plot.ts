@@ -3,19 +3,23 @@
 import { type Fault, faultClass, faultClasses, faultLabel, type NodeLane } from '../../timeline.ts';
 import { type Brush, left } from './brush.ts';
 import type { Plot } from './plot.ts';
+import { bandLabels, bandStyleOf, widestFitting } from './role-band.ts';
 
 const laneHeight = 24;
 const barHeight = 16;
 /** The height reserved for the time axis below the lanes. */
 const axisHeight = 26;
 const maxLabelWords = 20;
+const minLabelledPx = 12;
 
-/** Text colours that are readable on the colour of each role. */
-const textColours: { readonly [role: string]: string } = {
-  follower: 'ink',
-  'pre-candidate': 'on-bright',
-  candidate: 'on-bright',
-};
+export interface LanesPlotOptions {
+  /** Whether to draw the faults themselves, in rows above the nodes. */
+  readonly showsFaults?: boolean;
+  /** Formats the times of the axis and the roles. The default is the seconds since time 0. */
+  readonly formatTime?: (ms: number) => string;
+}
+
+const formatSeconds = (ms: number): string => `${(ms / 1000).toFixed(3)} s`;
 
 export class LanesPlot implements Plot {
   readonly heightPx: number;
@@ -23,15 +27,16 @@ export class LanesPlot implements Plot {
   readonly #faults: readonly Fault[];
   /** The `faultClass` of each row of faults. */
   readonly #faultRows: readonly string[];
+  readonly #formatTime: LanesPlotOptions['formatTime'];
 
-  /** @param showsFaults whether to draw the faults themselves, in rows above the nodes */
   constructor(
     lanes: readonly NodeLane[],
     faults: readonly Fault[],
-    { showsFaults = false }: { readonly showsFaults?: boolean } = {},
+    { showsFaults = false, formatTime }: LanesPlotOptions = {},
   ) {
     this.#lanes = lanes;
     this.#faults = faults;
+    this.#formatTime = formatTime;
     this.#faultRows = showsFaults
       ? faultClasses.filter((name) => faults.some(({ kind }) => faultClass(kind) === name))
       : [];
@@ -50,7 +55,7 @@ export class LanesPlot implements Plot {
       brush.label(lane.node, y + barHeight / 2);
       brush.clipped(() => this.#lane(brush, lane, y));
     }
-    brush.timeAxis();
+    brush.timeAxis(this.#formatTime);
   }
 
   #faultRow(brush: Brush, name: string, y: number): void {
@@ -93,13 +98,14 @@ export class LanesPlot implements Plot {
       const end = Math.min(brush.width, brush.x(toMs));
       const width = Math.max(1, end - x);
       if (end < left || x > brush.width) continue;
-      context.fillStyle = brush.colour(role);
-      context.globalAlpha = role === 'follower' ? 0.45 : 1;
+      const { colour, textColour, alpha } = bandStyleOf(role);
+      context.fillStyle = brush.colour(colour);
+      context.globalAlpha = alpha;
       context.fillRect(x, y, width, barHeight);
       context.globalAlpha = 1;
-      const text = String(term);
-      if (width < context.measureText(text).width + 6) continue;
-      context.fillStyle = brush.colour(textColours[role] ?? 'paper');
+      if (width < minLabelledPx) continue;
+      context.fillStyle = brush.colour(textColour);
+      const text = widestFitting(context, bandLabels(role, term), width - 6);
       context.fillText(text, x + 4, y + barHeight / 2 + 0.5);
     }
     for (const { fromMs, toMs, condition } of conditions) {
@@ -139,8 +145,8 @@ export class LanesPlot implements Plot {
       lines[0] += `: ${role.role} in term ${role.term}`;
       if (role.role !== 'leader') lines.push(`leader: ${leader ?? 'none known'}`);
       const why = reason === '' ? '' : ` (${reason})`;
-      const until = toMs === Infinity ? '' : ` to ${(toMs / 1000).toFixed(3)}`;
-      lines.push(`from ${(fromMs / 1000).toFixed(3)}${until} s${why}`);
+      const format = this.#formatTime ?? formatSeconds;
+      lines.push(`from ${format(fromMs)}${toMs === Infinity ? '' : ` to ${format(toMs)}`}${why}`);
     }
     for (const { text, condition } of lane.conditions.filter(isNow)) {
       lines.push(text === '' ? condition : text);

@@ -1,6 +1,7 @@
 /** Sizes and redraws the diagram's two canvases: the main plot, and the overview strip above it. */
 
 import { element } from '../../../../../observe/pages/browser/parts/data.ts';
+import { sizeCanvas } from '../../../../../observe/pages/browser/plots/size-canvas.ts';
 import { chooseArrows, drawArrows, emptyDrawnArrows } from './draw-arrows.ts';
 import { drawDensity, drawOmittedRanges } from './draw-density.ts';
 import { drawAxis, drawFaults, drawLanes, drawNames } from './draw-lanes.ts';
@@ -12,7 +13,6 @@ import type { Model } from './model.ts';
 import { Overview } from './overview.ts';
 import { Palette } from './palette.ts';
 import type { Scene } from './scene.ts';
-import { sizeCanvas } from './size-canvas.ts';
 import { View } from './view.ts';
 
 const maxFaultRows = 4;

@@ -7,7 +7,7 @@ import { describeMessage } from './labels.ts';
 import type { DrawnArrows, Scene } from './scene.ts';
 
 /** The maximum number of arrows per frame. */
-export const maxArrows = 2600;
+const maxArrows = 2600;
 
 /** The maximum readable number of arrows per pixel of width. Denser message groups are drawn as bars instead. */
 const arrowsPerPixel = 0.7;

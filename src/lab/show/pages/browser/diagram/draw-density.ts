@@ -25,7 +25,7 @@ export interface Density {
 let buffer = new Uint32Array();
 
 /** Counts the messages in the visible time range, for the groups that are drawn as bars. */
-export function countDensity(scene: Scene): Density {
+function countDensity(scene: Scene): Density {
   const { layout, view, model, shown, drawn } = scene;
   const columns = Math.max(1, Math.ceil((layout.width - layout.left) / columnWidth));
   const size = columns * model.nodes.length * categoryCount;

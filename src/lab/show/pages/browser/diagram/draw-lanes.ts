@@ -1,5 +1,10 @@
 /** Draws the time axis, faults, and a lane for each node with its role, operations and log. */
 
+import {
+  bandLabels,
+  bandStyleOf,
+  widestFitting,
+} from '../../../../../observe/pages/browser/plots/role-band.ts';
 import { firstAbove } from '../../../../model/collections.ts';
 import { noTerm } from '../../diagram/format.ts';
 import { drawOperations } from './draw-operations.ts';
@@ -158,8 +163,6 @@ function visibleSpans(scene: Scene, node: number): readonly Span[] {
   return visible;
 }
 
-const isPale = (role: string): boolean => ['follower', 'unknown', 'unseen', 'down'].includes(role);
-
 function drawSpan(context: CanvasRenderingContext2D, scene: Scene, lane: Lane, span: Span): void {
   const { layout, palette } = scene;
   const begin = xOf(scene, span.fromMs);
@@ -167,14 +170,14 @@ function drawSpan(context: CanvasRenderingContext2D, scene: Scene, lane: Lane, s
   const end = Math.min(layout.width, xOf(scene, span.toMs));
   const widthPx = Math.max(span.role === 'follower' ? 0.5 : 1.5, end - x);
   const heightPx = lane.bandBottom - lane.top;
-  const colour = palette.role(span.role);
+  const { colour, alpha } = bandStyleOf(span.role);
   if (x > layout.width || end < layout.left) return;
   if (span.role === 'down') {
-    context.fillStyle = hatch(context, colour, palette.of('--panel'));
+    context.fillStyle = hatch(context, palette.of('--down'), palette.of('--panel'));
     context.fillRect(x, lane.top, widthPx, heightPx);
   } else {
-    context.fillStyle = colour;
-    context.globalAlpha = isPale(span.role) ? 0.33 : 1;
+    context.fillStyle = palette.of(`--${colour}`);
+    context.globalAlpha = alpha;
     context.fillRect(x, lane.top, widthPx, heightPx);
     context.globalAlpha = 1;
   }
@@ -195,7 +198,9 @@ function drawSpanName(
   const x = Math.max(layout.left, xOf(scene, span.fromMs));
   const widthPx = Math.min(layout.width, xOf(scene, span.toMs)) - x;
   if (widthPx < 18) return null;
-  context.font = isPale(span.role) ? font : boldFont;
+  const { colour, textColour, alpha } = bandStyleOf(span.role);
+  const isPale = alpha < 1;
+  context.font = isPale ? font : boldFont;
   context.textAlign = 'left';
   // Leave room for the cross that marks a crash.
   const indent = span.role === 'down' ? 10 : widthPx < 70 ? 3 : 5;
@@ -204,14 +209,10 @@ function drawSpanName(
   const textEnd = x + indent + context.measureText(text).width;
   const isPaused = pauses.some((pause) => pause.x < textEnd && pause.endX > x);
   if (span.role === 'down' || isPaused) {
-    context.fillStyle = palette.of('--panel');
-    if (!isPale(span.role)) context.fillStyle = palette.role(span.role);
+    context.fillStyle = palette.of(isPale ? '--panel' : `--${colour}`);
     context.fillRect(x + indent - 2, lane.top + 2, textEnd - x - indent + 4, bandHeight - 4);
   }
-  const isBright = span.role === 'candidate' || span.role === 'preCandidate';
-  context.fillStyle = palette.of(
-    isBright ? '--on-bright' : isPale(span.role) ? '--ink' : '--paper',
-  );
+  context.fillStyle = palette.of(`--${textColour}`);
   context.fillText(text, x + indent, (lane.top + lane.bandBottom) / 2 + 0.5);
   return { x, endX: textEnd };
 }
@@ -220,18 +221,8 @@ function drawSpanName(
 function labelsOf({ role, term }: Span): readonly string[] {
   if (role === 'unknown') return ['up'];
   if (role === 'down') return ['down'];
-  const terms = term === noTerm ? [] : [`term ${term}`, `t${term}`];
-  if (role === 'unseen') return terms;
-  const name = describeRole(role);
-  return term === noTerm ? [name] : [`${name} · term ${term}`, `${name} t${term}`, ...terms];
-}
-
-export function widestFitting(
-  context: CanvasRenderingContext2D,
-  texts: readonly string[],
-  maxWidth: number,
-): string {
-  return texts.find((text) => context.measureText(text).width <= maxWidth) ?? '';
+  if (role === 'unseen') return term === noTerm ? [] : [`term ${term}`, `t${term}`];
+  return term === noTerm ? [describeRole(role)] : bandLabels(describeRole(role), term);
 }
 
 /** Hatches the intervals in which a node was paused, and returns their pixel ranges. */

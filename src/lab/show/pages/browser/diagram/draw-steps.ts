@@ -1,6 +1,7 @@
 /** Draws the axis and the labels of a stepwise diagram. Each step has its own column, so its labels cannot overlap. */
 
-import { truncateToWidth, widestFitting } from './draw-lanes.ts';
+import { widestFitting } from '../../../../../observe/pages/browser/plots/role-band.ts';
+import { truncateToWidth } from './draw-lanes.ts';
 import { drawOutlinedText } from './draw-marks.ts';
 import { groups } from './groups.ts';
 import { describeMessage } from './labels.ts';

@@ -57,7 +57,7 @@ export class EventsTable {
   }
 }
 
-export function isSame(a: Selection | null, b: Selection | null): boolean {
+function isSame(a: Selection | null, b: Selection | null): boolean {
   if (a === null || b === null || a.kind !== b.kind) return a === b;
   switch (a.kind) {
     case 'message':
@@ -78,7 +78,7 @@ export function isSame(a: Selection | null, b: Selection | null): boolean {
 }
 
 /** The table rows for the events around `atMs`. Messages that the user's filters hide are omitted. */
-export function rowsAround(scene: Scene, atMs: number): readonly Row[] {
+function rowsAround(scene: Scene, atMs: number): readonly Row[] {
   const rows: Row[] = [];
   const { model } = scene;
   const addRows = <T>(

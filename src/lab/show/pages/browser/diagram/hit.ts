@@ -143,7 +143,7 @@ function operationAt(scene: Scene, x: number, y: number, node: number): Hit | nu
   return { selection: { kind: 'operation', operation }, text: operationTooltip(scene, operation) };
 }
 
-export function operationTooltip({ model }: Pick<Scene, 'model'>, operation: Operation): string {
+function operationTooltip({ model }: Pick<Scene, 'model'>, operation: Operation): string {
   const { id, outcome, invokedMs, completedMs, node, result, error } = operation;
   const details = [outcome === 'ok' ? result : null, error]
     .filter((value) => value !== null)
@@ -175,7 +175,7 @@ export function describeDelivery({ model }: Pick<Scene, 'model'>, message: numbe
   }
 }
 
-export function messageTooltip(scene: Scene, message: number): string {
+function messageTooltip(scene: Scene, message: number): string {
   const { model } = scene;
   const { messages } = model;
   const from = messages.from[message] ?? 0;

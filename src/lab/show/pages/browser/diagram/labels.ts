@@ -1,5 +1,6 @@
 /** Short names of messages, spans and operations. */
 
+import { reasonLabels } from '../../../../../observe/pages/format.ts';
 import { noTerm } from '../../diagram/format.ts';
 import type { Model, Operation, Span } from './model.ts';
 
@@ -104,17 +105,7 @@ const roles: { readonly [role: string]: string } = {
 
 export const describeRole = (role: string): string => roles[role] ?? role;
 
-const reasons: { readonly [reason: string]: string } = {
-  electionTimeout: 'its election timeout expired',
-  preVoteWon: 'a quorum would vote for it',
-  electionWon: 'a quorum has voted for it',
-  voteGranted: 'it granted its vote',
-  transferReceived: 'leadership was transferred to it',
-  removed: 'it was removed from the cluster',
-  higherTerm: 'it saw a higher term',
-  leaderFound: 'it discovered a leader',
-  quorumLost: 'it did not hear from a quorum',
-};
+const reasons: { readonly [reason: string]: string } = reasonLabels;
 
 export function describeSpan({ role, term, leader, votedFor, reason }: Span): string {
   const termText = term === noTerm || role === 'unknown' ? '' : `, term ${term}`;

@@ -1,9 +1,10 @@
 /** The overview strip (minimap). It shows the whole run's roles, message rates and faults, and the visible range. */
 
+import { bandStyleOf } from '../../../../../observe/pages/browser/plots/role-band.ts';
+import { sizeCanvas } from '../../../../../observe/pages/browser/plots/size-canvas.ts';
 import { noNode } from '../../diagram/format.ts';
 import { hatch } from './hatch.ts';
 import type { Scene } from './scene.ts';
-import { sizeCanvas } from './size-canvas.ts';
 
 const trackHeight = 22;
 
@@ -122,10 +123,13 @@ export class Overview {
       for (const { role, fromMs, toMs } of spans) {
         const x = this.xOf(fromMs);
         const widthPx = this.xOf(toMs) - x;
-        const isQuiet = role === 'follower' || role === 'unknown';
-        context.fillStyle =
-          role === 'down' ? hatch(context, palette.of('--down'), null) : palette.role(role);
-        context.globalAlpha = isQuiet ? 0.3 : 1;
+        const { colour, alpha } = bandStyleOf(role);
+        const isDown = role === 'down';
+        const isQuiet = alpha < 1 && !isDown;
+        context.fillStyle = isDown
+          ? hatch(context, palette.of('--down'), null)
+          : palette.of(`--${colour}`);
+        context.globalAlpha = isQuiet ? alpha : 1;
         context.fillRect(x, y, Math.max(isQuiet ? 0.2 : 1, widthPx), laneHeight * 0.75);
       }
     });

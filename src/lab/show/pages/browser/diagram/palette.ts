@@ -19,10 +19,6 @@ export class Palette {
     this.#style = getComputedStyle(document.documentElement);
   }
 
-  role(role: string): string {
-    return this.of(roleVariables[role] ?? '--follower');
-  }
-
   fault(kind: string): string {
     return this.of(faultVariables[kind] ?? '--other-fault');
   }
@@ -31,17 +27,6 @@ export class Palette {
     return this.of(outcomeVariables[outcome] ?? '--soft');
   }
 }
-
-const roleVariables: { readonly [role: string]: string } = {
-  leader: '--leader',
-  follower: '--follower',
-  preCandidate: '--pre-candidate',
-  candidate: '--candidate',
-  learner: '--learner',
-  down: '--down',
-  unknown: '--line',
-  unseen: '--panel',
-};
 
 const faultVariables: { readonly [kind: string]: string } = {
   partition: '--partition',

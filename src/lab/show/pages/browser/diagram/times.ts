@@ -1,5 +1,7 @@
 /** Formats times. */
 
+import { roundUp } from '../../../../../observe/pages/format.ts';
+
 /** Formats a duration with about three significant digits: `1.23 s`, `12.3 ms`, `250 µs`. */
 export function formatDuration(ms: number): string {
   if (ms >= 10_000) return `${(ms / 1000).toFixed(1)} s`;
@@ -33,9 +35,7 @@ export function ticks(
   toMs: number,
   minStepMs: number,
 ): { readonly stepMs: number; readonly label: (ms: number) => string } {
-  const magnitude = 10 ** Math.floor(Math.log10(minStepMs));
-  const stepMs = [1, 2, 5, 10].map((times) => times * magnitude).find((step) => step >= minStepMs);
-  const step = stepMs ?? magnitude * 10;
+  const step = roundUp(minStepMs);
   const isInMs = toMs - fromMs < 200;
   const unit = isInMs ? 1 : 1000;
   const digits = Math.max(0, -Math.floor(Math.log10(step / unit) + 1e-9));

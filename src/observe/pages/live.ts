@@ -4,9 +4,9 @@
  */
 
 import { roleKeys } from './cluster/section.ts';
+import { logKeys, logStyle } from './log-style.ts';
 import { renderPage } from './page.ts';
 import { plotStyle, timelineStyle } from './plot-style.ts';
-import { logKeys, logStyle } from './shown-log.ts';
 
 const roles = ['leader', 'follower', 'pre-candidate', 'candidate', 'learner', 'down'];
 

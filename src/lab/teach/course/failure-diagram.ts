@@ -18,6 +18,7 @@ body { max-width: 1500px; }
 .facts { columns: 28rem 2; gap: 2rem; margin-bottom: .5rem; line-height: 1.35; }
 .fact { grid-template-columns: 4.8rem minmax(0, 1fr); white-space: pre-wrap; margin: 0; padding-block: .08rem; }
 .facts > * { break-inside: avoid; }
+#plot { max-width: max(30rem, var(--steps) * 11rem); }
 .zoom { flex-wrap: nowrap; align-items: baseline; min-height: 2.8rem; }
 .zoom output { margin-left: .6rem; overflow-wrap: anywhere; }
 .events td:last-child { overflow-wrap: anywhere; } .events .event td:last-child { font-weight: 600; }
@@ -40,7 +41,7 @@ export function failureDiagram(stage: Stage, failure: Failure): string {
 ${renderFact('Rule', rule.text)}${renderFact('Situation', situation)}
 <div>${renderFact('Expected', expected)}${renderFact('Actual', actual)}</div>${renderFact('Impact', rule.harm)}
 </div>
-<div class="pictures">
+<div class="pictures" style="--steps: ${failure.trace.length}">
 ${plot}
 <div class="zoom"><button type="button" id="previous" title="previous step (P)" aria-label="Previous step">◀</button>
 <button type="button" id="next" title="next step (N)" aria-label="Next step">▶</button>

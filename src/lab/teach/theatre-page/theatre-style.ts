@@ -1,6 +1,6 @@
 /** The stylesheet of the theatre page. */
 
-import { logStyle } from '../../../observe/pages/shown-log.ts';
+import { logStyle } from '../../../observe/pages/log-style.ts';
 
 export const theatreStyle: string = `${logStyle}
 :root { --shade: rgb(20 30 50 / .08); }
@@ -160,6 +160,7 @@ dialog input[type="search"] { width: 100%; }
   .key .legend { grid-template-columns: none; contain: inline-size; }
   #card { max-height: 78%; } .side { min-height: 6rem; flex-basis: 6rem; }
   #card h2 { font-size: 1.1rem; } .story p { font-size: 1rem; } .ending { font-size: .9rem; line-height: 1.35; }
+  .ending .buttons { flex-wrap: nowrap; } .ending .buttons :last-child { flex: none; }
   /* The summary of the last step takes the space of the trace. */
   .words:has(.ending):has(#script:not([hidden])) {
     #card { max-height: none; } .side { min-height: 2.2rem; flex-basis: 2.2rem; overflow: hidden; } }

@@ -3,8 +3,8 @@
  * step. Its script is src/lab/teach/theatre/main.ts. The generated file is committed in docs/learn/theatre/.
  */
 
+import { logKeys } from '../../../observe/pages/log-style.ts';
 import { renderPage } from '../../../observe/pages/page.ts';
-import { logKeys } from '../../../observe/pages/shown-log.ts';
 import { theatreStyle } from './theatre-style.ts';
 
 /** A scenario embedded in the page. */

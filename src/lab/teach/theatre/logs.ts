@@ -52,6 +52,6 @@ function logOf(
 
 function contentOf({ kind, text }: EntryViewModel): EntryContent {
   if (kind !== 'membership') return { kind, label: text, text: text || 'a command' };
-  const label = text.includes('>') ? 'joint' : text.includes('+') ? 'learner' : 'members';
+  const label = text.includes('>') ? 'joint' : text.includes('+') ? 'learner' : 'voters';
   return { kind, label, text };
 }

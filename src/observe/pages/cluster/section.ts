@@ -1,6 +1,6 @@
 /** The part of a page that shows the cluster at one moment. browser/cluster/moment-view.ts fills it. */
 
-import { logKeys, logStyle } from '../shown-log.ts';
+import { logKeys, logStyle } from '../log-style.ts';
 
 export const momentStyle: string = `${logStyle}
 #scrub { display: flex; align-items: center; gap: .8rem; margin: .4rem 0; }

@@ -37,7 +37,8 @@ function createTracker(state: Partial<{ [K in keyof RaftStatus]: unknown }> = {}
   const tracker = new StatusTracker();
   const observer = tracker.wrapObserver({});
   const status = { ...follower, ...state };
-  const loaded: unknown[] = [{ role: { kind: 'follower' }, currentTerm: 2 }];
+  const log = { baseIndex: 7, entries: [{ term: 2 }, { term: 3 }, { term: 3 }] };
+  const loaded: unknown[] = [{ role: { kind: 'follower' }, currentTerm: 2, log }];
   observer.onLoaded?.(...(loaded as Parameters<NonNullable<WorkloadObserver['onLoaded']>>));
   const replica = { status: () => status, explain: () => 'one\n  two' };
   const startArgs: unknown[] = [replica, null, null];
@@ -48,6 +49,14 @@ function createTracker(state: Partial<{ [K in keyof RaftStatus]: unknown }> = {}
 test('the status of a halted node includes the reason', () => {
   const { tracker } = createTracker({ haltReason: 'EIO: i/o error, fsync' });
   assert.equal(tracker.status(['n0', 'n1'], () => null).haltReason, 'EIO: i/o error, fsync');
+});
+
+test('the status has the index range of each term in the log', () => {
+  const { terms } = createTracker().tracker.status(['n1'], () => null);
+  assert.deepEqual(terms, [
+    [2, 8, 8],
+    [3, 9, 10],
+  ]);
 });
 
 test('reading the status fails before the replica has started', () => {

@@ -78,6 +78,7 @@ element('.pictures .legend').prepend(...kindKeys(model));
 select(selectionOf(rows.length - 1));
 const shownSteps = Math.floor((scene.layout.width - scene.layout.left) / readableStepPx);
 view.set(model.endMs - Math.max(1, shownSteps), model.endMs + 0.1);
+canvases.overview.canvas.hidden = shownSteps >= rows.length;
 // Exposes the drawing's state to the browser's console and to tests.
 Object.assign(globalThis, { diagram: { canvases } });
 

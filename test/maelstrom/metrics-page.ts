@@ -92,7 +92,8 @@ function rowOf(family: CollectedFamily): string {
     `\`${family.name}\``,
     typeOf(family),
     family.labels.map((label, position) => labelText(family, label, position)).join('; '),
-    family.help,
+    // The name has the unit.
+    family.help.replace(/, in (seconds|bytes)(?=[.:,])/, ''),
   ];
   return `| ${cells.map((cell) => cell.replaceAll('|', '\\|')).join(' | ')} |`;
 }

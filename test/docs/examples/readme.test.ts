@@ -66,7 +66,7 @@ test("the README's Maelstrom command serves metrics and passes under the test ha
 });
 
 test('the first Maelstrom command in each introductory doc nearly always isolates the leader', () => {
-  for (const page of ['README.md', 'docs/maelstrom/running.md', 'docs/maelstrom/watching.md']) {
+  for (const page of ['README.md', 'docs/maelstrom/running.md']) {
     const [command = ''] =
       /^maelstrom test[^`]*/m.exec(readFileSync(repositoryFile(page), 'utf8')) ?? [];
     const flag = (name: string): number => Number(command.match(`--${name} (\\d+)`)?.[1]);

@@ -159,8 +159,8 @@ test('the model checker rejects a vote that is not persisted, and a second vote 
   const disk = (currentTerm: number, votedFor: string | null): Disk =>
     ({ hardState: { currentTerm, votedFor }, snapshot: null, entries: [] }) as unknown as Disk;
   const view = { currentTerm: 2 } as RaftView;
-  assert.throws(() => checkSentMessage(granted, view, disk(1, null), null), /is persisted before/);
-  assert.throws(() => checkSentMessage(granted, view, disk(2, 'c'), null), /is persisted before/);
+  assert.throws(() => checkSentMessage(granted, view, disk(1, null), null), /is durable before/);
+  assert.throws(() => checkSentMessage(granted, view, disk(2, 'c'), null), /is durable before/);
   const earlier = { term: 2, candidate: String(c) };
   assert.throws(() => checkSentMessage(granted, view, disk(2, 'b'), earlier), /one vote per term/);
   assert.deepEqual(checkSentMessage(granted, view, disk(2, 'b'), null), { term: 2, candidate: b });

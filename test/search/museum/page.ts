@@ -20,7 +20,7 @@ const head = `# Mutation tests
 Each *seeded bug* is a bug that a Raft implementation had, or could easily have. It changes one place in
 this project's source, and some test must detect it, so the results measure how good the tests are.
 \`make deep\` runs the tests that are known to detect each bug. \`make museum\` runs every kind of test,
-called a *detector*, on every bug, which takes about two hours on two cores. To run it in parts, select bugs with
+called a *detector*, on every bug, which takes hours. To run it in parts, select bugs with
 \`ARGS='--exhibits 3,36'\`, or detectors with \`--nets\`.
 `;
 

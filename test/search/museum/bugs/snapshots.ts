@@ -33,6 +33,10 @@ export const snapshots: readonly SeededBug[] = [
     file: 'raft/snapshots.ts',
     find: 'const { snapshots, applyingIndex } = state;',
     replace: 'const { snapshots, appliedIndex: applyingIndex } = state;',
-    caughtBy: { rules: 'snapshots/snapshot-records-its-last-index' },
+    caughtBy: {
+      rules: 'snapshots/snapshot-records-its-last-index',
+      stories:
+        'raft/snapshots.test: reaching snapshotBytes triggers a snapshot, even with few entries',
+    },
   },
 ];

@@ -9,6 +9,7 @@ import { readRequiredFile } from '../../persistence/refusal.ts';
 import type { Snapshot, SnapshotFile } from './handles.ts';
 import type { Levels, Tables } from './levels.ts';
 import { encodeManifest, type Position } from './manifest.ts';
+import type { Table } from './table.ts';
 import { type TableInfo, tableName } from './table-format.ts';
 import { findTableError } from './verify.ts';
 
@@ -40,8 +41,15 @@ export class StoredSnapshot implements Snapshot {
   async read(name: string, offset: number, length: number): Promise<Uint8Array> {
     const table = this.tables.find(({ info }) => tableName(info.number) === name);
     if (table === undefined) throw new RangeError(`file ${name} not found in the snapshot`);
-    const { bytes } = table.info;
-    const data = await readRequiredFile(this.#disk, name, offset, length).catch(
+    if (this.#isReleased) throw new Error('the snapshot has been released');
+    // The caller may release the snapshot during the read. The deleted file would then be mistaken for corruption.
+    this.#levels.retain();
+    return await this.#readTable(table, offset, length).finally(() => this.#levels.release());
+  }
+
+  async #readTable(table: Table, offset: number, length: number): Promise<Uint8Array> {
+    const { number, bytes } = table.info;
+    const data = await readRequiredFile(this.#disk, tableName(number), offset, length).catch(
       (error: unknown) => error as Error,
     );
     const isWhole = !isError(data) && data.length >= Math.min(length, bytes - offset);

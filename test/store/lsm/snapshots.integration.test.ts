@@ -2,12 +2,14 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { setImmediate } from 'node:timers/promises';
 import { Rng } from '../../../src/lab/model/rng.ts';
 import {
   Engine,
   type EngineOptions,
   type Receiving,
   type Snapshot,
+  type SnapshotFile,
 } from '../../../src/store/lsm/index.ts';
 import { MemoryDisk } from '../../persistence/memory-disk.ts';
 import { randomChanges } from './random-operations.ts';
@@ -182,6 +184,31 @@ for (const [when, sentBytes] of [
     await leader.close();
   });
 }
+
+test('a snapshot that is released during a read keeps the file until the read ends', async (t) => {
+  const disk = new MemoryDisk();
+  const onDamage = t.mock.fn();
+  const engine = await Engine.open(disk, { ...options, onDamage });
+  await fill(engine, new ReferenceEngine(), 1, 200);
+  const snapshot = await engine.snapshot();
+  (await engine.restore(null)).release();
+  const [{ name, bytes }] = snapshot.files as [SnapshotFile];
+  const slowDisk = Promise.withResolvers<void>();
+  const read = disk.read.bind(disk);
+  t.mock.method(disk, 'read', async (...where: Parameters<typeof read>) => {
+    await slowDisk.promise;
+    return read(...where);
+  });
+  const reading = snapshot.read(name, 0, bytes);
+  snapshot.release();
+  await setImmediate();
+  slowDisk.resolve();
+  assert.equal((await reading).length, bytes);
+  await assert.rejects(snapshot.read(name, 0, bytes), /has been released/);
+  await engine.close();
+  assert.equal(onDamage.mock.callCount(), 0);
+  assert.deepEqual(await disk.list(), ['manifest']);
+});
 
 test('an engine snapshot has the contents at the time of the call, and openAt restores them', async () => {
   const disk = new MemoryDisk();

@@ -119,10 +119,10 @@ export async function isReadyVoter(endpoint: string): Promise<boolean> {
   return (await isReady().catch(() => false)) && (await isHealthyVoter(endpoint));
 }
 
-/** Returns a member's cluster ID, or null if the member has not joined a cluster yet. */
+/** Returns a member's cluster ID, or null if the member does not know it yet. */
 export async function clusterIdOf(endpoint: string): Promise<string | null> {
   const { header } = JSON.parse(await post(endpoint, 'maintenance/status', {}, shortTimeoutMs));
-  return Number(header.raft_term ?? 0) === 0 ? null : header.cluster_id;
+  return Number(header.raft_term ?? 0) === 0 ? null : (header.cluster_id ?? null);
 }
 
 /** Puts a key without retrying. */

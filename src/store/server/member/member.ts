@@ -145,8 +145,8 @@ export class Member {
     this.#onCommand = options.onCommand;
     this.#name = cluster;
     this.node = node;
-    this.setIdentity(null, { kind: 'unidentified' });
     this.replica = replica;
+    this.#encodeIds();
     this.raftTerm = replica.status().currentTerm;
     this.machine = machine;
     this.loop = loop;
@@ -181,6 +181,7 @@ export class Member {
   /** Records the leader and the term. Must be called at each change. */
   setLeader(leader: string | null, term: number): void {
     this.raftTerm = term;
+    this.#encodeIds();
     if (leader === null) for (const read of this.#ownWriteReads) read();
   }
 
@@ -188,8 +189,16 @@ export class Member {
   setIdentity(cluster: ClusterRecord | null, { kind }: Standing): void {
     this.#cluster = cluster;
     this.isParticipating = kind === 'admitted' || kind === 'unidentified';
-    // Clients treat a different cluster ID as a different store, so a member without a cluster sends none.
-    const clusterId = cluster === null && !this.isParticipating ? 0n : idOf(this.#origin);
+    this.#encodeIds();
+  }
+
+  /**
+   * Clients treat a different cluster ID as a different store, so a member that does not know the ID sends none. A log
+   * without a cluster record may have lost that record. Only a leader proves that the cluster runs without one.
+   */
+  #encodeIds(): void {
+    const isKnown = this.#cluster !== null || this.replica.status().leader !== null;
+    const clusterId = isKnown ? idOf(this.#origin) : 0n;
     this.#ids = responseHeader.encode({ clusterId, memberId: this.id });
   }
 

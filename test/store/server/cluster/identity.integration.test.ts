@@ -3,6 +3,7 @@
 import assert from 'node:assert/strict';
 import { cpSync, renameSync, rmSync } from 'node:fs';
 import { connect, createServer } from 'node:net';
+import { join } from 'node:path';
 import { test } from 'node:test';
 import { setTimeout } from 'node:timers/promises';
 import { listenLocally } from '../../../cluster/transport/tcp-helpers.ts';
@@ -74,6 +75,20 @@ test('a wiped member rejoins by itself with a new ID, also at a new address', as
   assert.deepEqual([own?.ID, own?.peerURLs], [after.member_id, [url]]);
   await members.kill(0);
   assert.deepEqual(await keysAt(members.ports[2]), ['x']);
+});
+
+test('a member that has lost cluster.json never reports another cluster ID', async () => {
+  const members = await Members.start(3);
+  await put(members.ports[0], 'x');
+  const before = await headerAt(members.ports[2]);
+  for (const at of [0, 1, 2]) await members.kill(at);
+  rmSync(join(members.dataOf(2), 'cluster.json'));
+  await members.restart(2, listeningLine);
+  assert.equal((await headerAt(members.ports[2])).cluster_id, undefined);
+  await Promise.all([members.restart(0), members.restart(1)]);
+  assert.deepEqual(await keysAt(members.ports[2]), ['x']);
+  const after = await headerAt(members.ports[2]);
+  assert.deepEqual([after.cluster_id, after.member_id], [before.cluster_id, before.member_id]);
 });
 
 test('a wiped learner rejoins as a learner', async () => {

@@ -142,7 +142,7 @@ function adviceFor(problem: StoreProblem, directory: string, cause: unknown): Te
     case 'replaced':
       return (
         'Nothing more is written or acknowledged. Another host may use the directory, or it was ' +
-        'deleted, or replaced by a copy. See docs/library/troubleshooting.md.'
+        'deleted, or replaced by a copy. See docs/data-directory.md.'
       );
     case 'unsuitable':
       return (

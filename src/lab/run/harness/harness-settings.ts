@@ -1,6 +1,8 @@
-/** Lists the settings of a harness run for its report. */
+/** Lists the settings of a harness run for its report and its trace. */
 
+import type { TraceHeader } from '../../../observe/trace/index.ts';
 import type { Latency } from '../../model/network/latency.ts';
+import type { HarnessOptions } from './harness-options.ts';
 
 /** The harness options that the report shows. */
 export interface ReportedOptions {
@@ -33,4 +35,22 @@ export function harnessSettings(options: ReportedOptions): (readonly [string, st
     ['faults', options.play === true ? 'manual' : first + (kinds.length > 0 ? faults : 'none')],
     ['seed', String(seed)],
   ];
+}
+
+/** Returns the run's settings for the trace header. */
+export function traceSettingsOf(options: HarnessOptions): TraceHeader['about'] {
+  const { workload, bin, args, seed, rate, concurrency, latency, messageCostMs, faults } = options;
+  return {
+    workload: workload.name,
+    'node program': [bin, ...args].join(' '),
+    seed: String(seed),
+    rate: String(rate),
+    clients: String(concurrency),
+    latency: `${latency.meanMs} ms, ${latency.distribution}`,
+    // This key is stored in traces, so it must not change.
+    'processor time for a message': `${messageCostMs} ms`,
+    faults:
+      [...(options.isolateLeader === true ? ['leader isolation'] : []), ...faults].join(', ') ||
+      (options.play === true ? 'manual' : 'none'),
+  };
 }

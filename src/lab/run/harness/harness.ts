@@ -8,27 +8,16 @@
 import { resolve } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { messageOf } from '../../../common/message-of.ts';
-import type { Json } from '../../../machine/json.ts';
 import type { Body } from '../../../maelstrom/message.ts';
 import { removeRun } from '../../../maelstrom/quirks/run-data.ts';
 import { samplesFolder } from '../../../observe/samples/sample.ts';
-import {
-  harnessTraceName,
-  mergeTraces,
-  nodeTracesName,
-  readLocatedTrace,
-  type TraceEvent,
-  type TraceHeader,
-  tracesAt,
-  withoutLocations,
-  writeTrace,
-} from '../../../observe/trace/index.ts';
+import { harnessTraceName, nodeTracesName, type TraceEvent } from '../../../observe/trace/index.ts';
 import { type Cancel, realClock } from '../../../replica/index.ts';
 import { TimerScope } from '../../../replica/timer-scope.ts';
 import type { WorkloadSetup } from '../../check/workloads/workload-definition.ts';
 import { startLeaderIsolation } from '../../model/faults/leader-isolation.ts';
 import { type FaultEvent, faultKinds, startNemesis } from '../../model/faults/nemesis.ts';
-import { History, type HistoryEvent } from '../../model/history/history.ts';
+import { History } from '../../model/history/history.ts';
 import {
   type Envelope,
   MaelstromNetwork,
@@ -40,8 +29,7 @@ import { Load } from '../../model/workload/load.ts';
 import type { Workload } from '../../model/workload/workload.ts';
 import { maxDrawnNodes, TracedCluster } from '../../show/runs/traced-cluster.ts';
 import { ActiveFaults } from './active-faults.ts';
-import { type CheckedRun, checkRun, type FinishedRun } from './check-run.ts';
-import { type BadLine, Cluster, ClusterFailure } from './cluster.ts';
+import { Cluster, ClusterFailure } from './cluster.ts';
 import { textOf } from './envelope-text.ts';
 import { describeFailover, inferLeaders, readLeaders, type TimedLeader } from './failover.ts';
 import {
@@ -51,10 +39,17 @@ import {
   timeoutOf,
   verdictLine,
 } from './harness-options.ts';
-import { writeHarnessPages } from './harness-pages.ts';
 import { showProgress } from './harness-progress.ts';
+import {
+  concludeAbortedRun,
+  concludeRun,
+  type EndedRun,
+  writeMergedTrace,
+} from './harness-results.ts';
+import { traceSettingsOf } from './harness-settings.ts';
 import { HarnessTrace } from './harness-trace.ts';
 import { MessageCost } from './message-cost.ts';
+import { NodeProblems } from './node-problems.ts';
 import { Play } from './play/play.ts';
 import { RunDirectory } from './run-directory.ts';
 import { addServices } from './services.ts';
@@ -89,10 +84,7 @@ class Harness {
   readonly #cluster: Cluster;
   readonly #messageCost: MessageCost | null;
   readonly #history = new History();
-  /** Descriptions of the nodes' Maelstrom protocol violations. */
-  readonly #protocolViolations: string[] = [];
-  /** Services and nodes for which a warning was printed. */
-  readonly #warnedAbout = new Set<string>();
+  readonly #problems: NodeProblems;
   readonly #trace: HarnessTrace;
   /** The start of the run; times are relative to it. */
   #originMs: number;
@@ -102,7 +94,6 @@ class Harness {
   /** Infers the nodes' states from their messages while the test runs. Used only with `play` and `isolateLeader`. */
   readonly #traced: TracedCluster;
   #play: Play | null = null;
-  /** How long the load ran: less than the time limit if the run was stopped early, and 0 if it was aborted. */
   #loadSeconds = 0;
 
   constructor(options: HarnessOptions) {
@@ -110,6 +101,7 @@ class Harness {
     this.#originMs = this.#clock.now();
     this.#activeFaults = new ActiveFaults(options.nodes);
     this.#directory = new RunDirectory(options.store, options.workload.name, new Date());
+    this.#problems = new NodeProblems(options.print, (event) => this.#recordFaultEvent(event));
     this.#traced = new TracedCluster(options.nodes);
     const onEvent = (event: TraceEvent): void => {
       this.#traced.record(event);
@@ -145,8 +137,8 @@ class Harness {
       logDirectory: this.#directory.nodeLogs,
       network: this.#network,
       clock: this.#clock,
-      onBadLine: (badLine) => this.#handleBadLine(badLine),
-      onTrailingText: (node, text) => this.#warnOfTrailingText(node, text),
+      onBadLine: (badLine) => this.#problems.reportBadLine(badLine),
+      onTrailingText: (node, text) => this.#problems.reportTrailingText(node, text),
       onStderrLine: (node, line) => {
         if (options.logStderr) options.print(`${node}: ${line}`);
       },
@@ -178,14 +170,14 @@ class Harness {
 
   async #runAndCheck(): Promise<HarnessResult> {
     addServices(this.#network, new Rng(this.#options.seed + 1), (service, client, type) =>
-      this.#warnOfUnknownType(service, client, type),
+      this.#problems.reportUnknownType(service, client, type),
     );
     try {
       await this.#cluster.start();
       await Promise.race([this.#runLoad(), this.#cluster.failed]);
     } catch (error) {
       if (!(error instanceof ClusterFailure)) throw error;
-      this.#writeResults('crashed', [error.message], null);
+      concludeAbortedRun(this.#ended, error.message);
       throw new AbortedRun(error.message, this.#directory.path);
     } finally {
       this.#clock.end();
@@ -193,9 +185,14 @@ class Harness {
       await this.#cluster.stop();
       removeRun({ launcherPid: process.pid, name: this.#directory.runName });
       await this.#trace.close();
-      this.#writeTrace();
+      writeMergedTrace(this.#ended);
     }
-    return this.#check();
+    const result = concludeRun(this.#ended, {
+      events: this.#history.events,
+      messages: this.#trace.counts,
+      protocolViolations: this.#problems.violations,
+    });
+    return { ...result, failover: this.#describeFailover() };
   }
 
   async #runLoad(): Promise<void> {
@@ -210,7 +207,7 @@ class Harness {
       await this.#startPlay(load).run(timeLimit);
       return await this.#finishLoad(load);
     }
-    const stopFaults = this.#startFaults();
+    const stopFaults = this.#startFaults(load);
     const faults = this.#activeFaults;
     const stopProgress = showProgress({ clock: this.#clock, counts: load.counts, faults, print });
     await timeLimit;
@@ -241,7 +238,7 @@ class Harness {
       cluster: this.#cluster,
       traced: this.#traced,
       events: this.#history.events,
-      protocolViolations: this.#protocolViolations,
+      protocolViolations: this.#problems.violations,
       sendRequest: (node, operation) => load.sendManual(node, operation),
       onFault: (event) => this.#recordFaultEvent(event),
       onLatency: (meanMs) => this.#trace.latency(meanMs),
@@ -295,12 +292,11 @@ class Harness {
           this.#history.complete(this.#elapsedMs, ...event);
         },
       },
-      onMalformedReply: (node, problem) =>
-        this.#recordProtocolViolation(`node ${node} sent an invalid reply: ${problem}`),
+      onMalformedReply: (node, problem) => this.#problems.reportMalformedReply(node, problem),
     });
   }
 
-  #startFaults(): Cancel {
+  #startFaults({ counts }: HarnessLoad): Cancel {
     if (this.#options.isolateLeader !== true) return this.#startNemesis();
     return startLeaderIsolation({
       clock: this.#clock,
@@ -309,8 +305,8 @@ class Harness {
       leaders: () =>
         readLeaders(this.#directory.file(nodeTracesName)) ??
         inferLeaders(this.#traced) ??
-        // Nodes that are silent may still be waiting for their first election timeout.
-        (this.#trace.counts.servers === 0 ? [] : null),
+        // Nodes that have neither sent a message nor served a request may be waiting for their first election.
+        (this.#trace.counts.servers === 0 && counts.ok === 0 ? [] : null),
       onEvent: (event) => this.#recordFaultEvent(event),
       onIsolated: ({ node, term }) => {
         this.#isolatedLeader = { node, term, fromMs: this.#elapsedMs };
@@ -378,148 +374,21 @@ class Harness {
     if (event === 'receive' && logNetRecv) print(`recv {${textOf(envelope)}`);
   }
 
-  /** Merges all traces of this run into one file. */
-  #writeTrace(): void {
-    const { trace, print } = this.#options;
-    if (trace === null) return;
-    try {
-      const traces = tracesAt(this.#directory.path).map(readLocatedTrace);
-      writeTrace(withoutLocations(mergeTraces(traces)), trace);
-    } catch (error) {
-      // A missing trace does not change the verdict.
-      print(`cannot write the trace: ${(error as Error).message}`);
-    }
-  }
-
-  #handleBadLine({ node, problem, line, isLate, advice }: BadLine): void {
-    if (isLate) {
-      const why = `${problem}. As in Maelstrom, all further output from ${node} is ignored.`;
-      this.#options.print(`WARNING: ${why}`);
-      return this.#recordFaultEvent({ f: 'silenced', node, why });
-    }
-    this.#recordProtocolViolation(
-      `node ${node} printed a line to stdout that is not a valid message (${problem}): ${line}\n` +
-        `  Its further output is ignored, as under Maelstrom. ${advice}`,
+  #describeFailover(): string | null {
+    if (this.#options.isolateLeader !== true) return null;
+    return describeFailover(
+      this.#isolatedLeader,
+      readLeaders(this.#directory.path) ?? inferLeaders(this.#traced),
+      this.#options.faults.length > 0 && !this.#hasStartedNemesis,
     );
   }
 
-  /** Warns, once per node, that the node printed more than one message on a line. */
-  #warnOfTrailingText(node: string, text: string): void {
-    if (this.#warnedAbout.has(node)) return;
-    this.#warnedAbout.add(node);
-    const what = `node ${node} printed more than one message on a line`;
-    this.#options.print(
-      `WARNING: ${what}; as in Maelstrom, the rest of the line was ignored: ${text.slice(0, 200)}`,
-    );
-  }
-
-  /** Warns, once per built-in service, that the service received a request of an unknown type. */
-  #warnOfUnknownType(service: string, client: string, type: string): void {
-    if (this.#warnedAbout.has(service)) return;
-    this.#warnedAbout.add(service);
-    const asked = `${client} sent ${service} a request of unknown type ${JSON.stringify(type)}`;
-    this.#options.print(`WARNING: ${asked}; as in Maelstrom, it gets no reply`);
-  }
-
-  /** Records a protocol violation for the verdict. The first 20 are also printed immediately. */
-  #recordProtocolViolation(violation: string): void {
-    this.#protocolViolations.push(violation);
-    if (this.#protocolViolations.length <= 20) this.#options.print(`FAULT: ${violation}`);
-  }
-
-  #check(): HarnessResult {
-    const { events } = this.#history;
-    this.#directory.writeLines('history.jsonl', linesOf(events));
-    const messages = this.#trace.counts;
-    const run: FinishedRun = { events, messages, protocolViolations: this.#protocolViolations };
-    const checked = checkRun(this.#options, run);
-    const { verdict, reasons, claim, statistics, bound, judgement } = checked;
-    this.#writeResults(verdict, reasons, checked);
-    const options = { ...this.#options, timeLimitSeconds: this.#loadSeconds };
-    const { warnings, traced, samples } = writeHarnessPages(
-      this.#directory.path,
-      options,
-      events,
-      checked,
-    );
-    const invariants = traced?.invariants ?? null;
-    // raftwright's own node reports its state in samples, and other workloads need no Raft.
-    const isOtherRaft = options.workload.name === 'lin-kv' && !samples?.byNode.size;
-    const unknownFormat = (isOtherRaft && traced?.unknownFormatNote) || null;
-    const { figures } = judgement;
-    const directory = this.#directory.path;
-    const failover =
-      this.#options.isolateLeader === true
-        ? describeFailover(
-            this.#isolatedLeader,
-            readLeaders(directory) ?? inferLeaders(this.#traced),
-            options.faults.length > 0 && !this.#hasStartedNemesis,
-          )
-        : null;
-    return {
-      verdict,
-      reasons,
-      warnings,
-      claim,
-      figures,
-      statistics,
-      bound,
-      failover,
-      invariants,
-      unknownFormat,
-      elections: traced?.electionsNote ?? null,
-      forwardsAsClient: traced?.forwardsAsClient ?? false,
-      directory,
-    };
-  }
-
-  #writeResults(
-    verdict: CheckedRun['verdict'] | 'crashed',
-    reasons: readonly string[],
-    checked: CheckedRun | null,
-  ): void {
-    const { print: _print, interrupt: _interrupt, workload, ...others } = this.#options;
-    const figures: Json = checked?.judgement.figures ?? {};
-    const results = {
-      verdict,
-      reasons,
-      statistics: checked?.statistics ?? null,
-      bound: checked?.bound ?? null,
-      history: checked?.judgement.verdict ?? null,
-      figures,
-      run: this.#directory.runName,
-      strict: true,
-      loadSeconds: this.#loadSeconds,
-      clientTimeoutMs: timeoutOf(this.#options),
-      options: { workload: workload.name, ...others },
-    };
-    this.#directory.write('results.json', `${JSON.stringify(results, null, 2)}\n`);
+  get #ended(): EndedRun {
+    return { options: this.#options, directory: this.#directory, loadSeconds: this.#loadSeconds };
   }
 }
 
 /** Lazily marks each operation as belonging to the test's final phase. */
 function* asFinal(operations: Iterable<ClientOperation>): Generator<ClientOperation> {
   for (const operation of operations) yield { ...operation, final: true };
-}
-
-function* linesOf(events: readonly HistoryEvent[]): Generator<string, void, undefined> {
-  for (const event of events) yield JSON.stringify(event);
-}
-
-/** Returns the run's settings for the trace header. */
-function traceSettingsOf(options: HarnessOptions): TraceHeader['about'] {
-  const { workload, bin, args, seed, rate, concurrency, latency, messageCostMs, faults } = options;
-  return {
-    workload: workload.name,
-    'node program': [bin, ...args].join(' '),
-    seed: String(seed),
-    rate: String(rate),
-    clients: String(concurrency),
-    latency: `${latency.meanMs} ms, ${latency.distribution}`,
-    // This key is stored in traces, so it must not change.
-    'processor time for a message': `${messageCostMs} ms`,
-    faults:
-      [...(options.isolateLeader === true ? ['leader isolation'] : []), ...faults].join(', ') ||
-      (options.play === true ? 'manual' : 'none'),
-  };
 }

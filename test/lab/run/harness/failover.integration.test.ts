@@ -59,6 +59,18 @@ test('--isolate-leader reports no failover if the node program does not reveal i
   assert.doesNotMatch(stdout, /partition \(leader\)/);
 });
 
+test('--isolate-leader does not hold back the other faults for nodes that serve without messages', async () => {
+  const flags = '-w echo --node-count 3 --time-limit 4 --isolate-leader --nemesis partition';
+  const begun = /^no failover observed: .*harness\.md$/m;
+  const { stdout } = await runHarnessUntil(
+    nodeProgram('plain'),
+    flags.split(' '),
+    [],
+    exercised(begun),
+  );
+  assert.match(stdout, begun);
+});
+
 test('--isolate-leader reports no failover if the run ends before the leader is isolated or replaced', () => {
   const leader = { node: 'n0', term: 1, fromMs: 2000 };
   assert.match(describeFailover(null, [leader]), /^no failover .* no leader was known in time/);

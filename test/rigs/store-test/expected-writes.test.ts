@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { checkClusterIds, checkKeys } from './expected-writes.ts';
+import { checkClusterIds, checkKeys, ExpectedWrites } from './expected-writes.ts';
 
 const mapOf = <Value>(values: { readonly [key: string]: Value }) => new Map(Object.entries(values));
 const acknowledged = mapOf({ 'kept/0': 2, 'kept/1': 3 });
@@ -16,6 +16,19 @@ test('the final key check allows writes that were not acknowledged', () => {
 test('the final key check reports an acknowledged write that is missing or has another revision', () => {
   assert.deepEqual(check({ 'kept/1': 2 }), [
     'n1 has lost an acknowledged write: kept/0 of revision 2, and 1 more',
+  ]);
+});
+
+test('the final key check requires only the writes that were acknowledged before its read', async (t) => {
+  const writes = new ExpectedWrites({ names: ['n1'], endpoints: ['n1'] }, 'own');
+  let revision = 1;
+  t.mock.method(globalThis, 'fetch', async (url: string) => {
+    if (url.endsWith('kv/range')) await writes.write('n1');
+    return Response.json({ header: { revision: ++revision, cluster_id: '11' } });
+  });
+  await writes.write('n1');
+  assert.deepEqual(await writes.check(), [
+    'n1 has lost an acknowledged write: kept/0 of revision 2',
   ]);
 });
 

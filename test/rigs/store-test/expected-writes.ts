@@ -73,15 +73,17 @@ export class ExpectedWrites {
     if (id !== null && !this.clusterIds.has(id)) this.clusterIds.set(id, name);
   }
 
-  /** Verifies the keys of each reachable member. Call this after the last write. */
+  /** Verifies the keys of each reachable member. */
   async check(): Promise<string[]> {
     const violations = this.#cluster.names.map(async (name): Promise<string[]> => {
       const endpoint = this.#endpointOf(name);
+      // An aborted run may still have writes in flight. The read need not see those that are acknowledged later.
+      const acknowledged = new Map(this.#acknowledged);
       const keys = await keysAt(endpoint).catch(() => null);
       if (keys === null) return [];
       await this.#pollClusterId(name, endpoint);
       const foreign = this.#owner === 'own' ? [keyPrefixes.stranger] : ownPrefixes;
-      return checkKeys(name, keys, this.#acknowledged, foreign, this.#refused);
+      return checkKeys(name, keys, acknowledged, foreign, this.#refused);
     });
     return [...(await Promise.all(violations)).flat(), ...checkClusterIds(this.clusterIds)];
   }

@@ -10,6 +10,7 @@
 import { type ApiErrorName, apiError } from '../../../src/store/api/errors.ts';
 import { codes } from '../../../src/store/rpc/grpc/status.ts';
 import type { CallError, Connection, Credentials } from './connection.ts';
+import type { Exemption } from './exemptions.ts';
 import type { MemberProcess } from './machine.ts';
 import { type State, sizeOf } from './model.ts';
 import { type HistoryEntry, type ModelHistory, type Outcome, outcomeOf } from './model-history.ts';
@@ -157,7 +158,10 @@ export class Client {
         const summary = error?.message ?? `ok, revision ${reply.answer?.header?.revision ?? 0}`;
         world.log(`  ${this.name}: ${summary}`);
         resolve(reply);
-        if (error !== null && this.#hasUnknownOutcome({ ...call, error })) return;
+        if (error !== null) {
+          const knownCause = operation.explainUnavailable?.(this.statesFrom(first));
+          if (this.#hasUnknownOutcome({ ...call, error }, knownCause)) return;
+        }
         const hasWaited =
           world.clock.now() - startMs > this.connection.process.thresholds.sizeWaitMs - 1 ||
           this.connection.process.isFaulty();
@@ -195,10 +199,10 @@ export class Client {
     this.context.world.fail('each response header has the correct revision', detail);
   }
 
-  #hasUnknownOutcome(call: FailedCall): boolean {
+  #hasUnknownOutcome(call: FailedCall, knownCause?: Exemption | null): boolean {
     const { world, rejections } = this.context;
     const { code, message } = call.error;
-    if (code === codes.unavailable) rejections.checkUnavailable(call);
+    if (code === codes.unavailable) rejections.checkUnavailable(call, knownCause);
     else if (code !== codes.internal) return false;
     else if (this.connection.process.isFaulty()) world.recordExemption('faultyMember');
     else world.fail('no call has an internal error', `${call.text}: ${message}`);

@@ -14,6 +14,8 @@ export const exemptions = {
   unsafeMembership: 'a membership change is rejected while a member has a fault',
   omittedResult:
     'the outcome of a write is unknown, because the results of its batch are too large',
+  endedGrant:
+    'the outcome of a grant with a chosen ID is unknown, because its lease has ended before the response',
   shortDeadline: 'a call with a short timeout is dropped after at least half of that time',
   memoryLimit: 'a request is rejected because a memory pool is exhausted',
   leaseLimit: 'a request is rejected because the leases exceed their memory budget',

@@ -10,6 +10,7 @@ import {
 } from '../../../src/store/api/lease.ts';
 import { int } from '../../../src/store/rpc/protobuf/fields.ts';
 import { MessageType } from '../../../src/store/rpc/protobuf/message-type.ts';
+import type { Exemption } from './exemptions.ts';
 import {
   type Model,
   operationsIn,
@@ -41,6 +42,8 @@ export interface Operation<Response extends RpcResponse = RpcResponse> {
   /** The validation errors of the request, which do not depend on the state. */
   readonly faults?: readonly ApiErrorName[];
   isPermitted(model: Model, state: State, user: string): boolean;
+  /** Returns the exemption, if any, that explains UNAVAILABLE from the model's states during the RPC. */
+  explainUnavailable?(states: readonly State[]): Exemption | null;
 }
 
 export interface Read<Response extends RpcResponse = RpcResponse> extends Operation<Response> {
@@ -197,6 +200,11 @@ export const grant = (
   // A short TTL cannot identify the write, because the member may raise it to a minimum that depends on the network.
   name: ttl > 60 ? `a lease of ${ttl} s` : 'a short lease',
   isPermitted: () => true,
+  explainUnavailable(states) {
+    const exists = states.map(({ leases }) => leases.has(id));
+    const grantedAt = exists.findIndex((it, at) => it && exists[at - 1] === false);
+    return grantedAt > 0 && exists.includes(false, grantedAt) ? 'endedGrant' : null;
+  },
   apply(model) {
     model.grant(id, ttl);
     return { ID: id, TTL: ttl };

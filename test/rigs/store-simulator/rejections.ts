@@ -47,8 +47,9 @@ export class RejectionRules {
     this.#space = space;
   }
 
-  checkUnavailable(call: FailedCall): void {
-    const cause = this.#causeOfUnavailable(call) ?? this.#causeOfShedding(call);
+  /** @param knownCause a cause that is particular to the operation */
+  checkUnavailable(call: FailedCall, knownCause: Exemption | null = null): void {
+    const cause = this.#causeOfUnavailable(call) ?? this.#causeOfShedding(call) ?? knownCause;
     this.#require(cause, 'UNAVAILABLE is returned only for a cause', call);
   }
 

@@ -23,6 +23,7 @@ test('docs/store/troubleshooting.md lists every warning that a member logs', () 
   );
   assert.ok(warnings.includes('a member cannot be reached'));
   const page = readFileSync(repositoryFile('docs/store/troubleshooting.md'), 'utf8');
-  const missing = warnings.filter((warning) => !page.includes(`| \`${warning}\``));
+  const listed = Array.from(page.matchAll(/[|-] `(.+?)`/g), ([, warning]) => warning);
+  const missing = warnings.filter((warning) => !listed.includes(warning));
   assert.deepEqual(missing, []);
 });

@@ -60,7 +60,8 @@ export interface RunContext {
 interface OpenCall {
   readonly text: string;
   readonly process: MemberProcess;
-  readonly operation: RejectableWrite;
+  readonly operation: RejectableWrite & Pick<Operation, 'method'>;
+  readonly startMs: number;
 }
 
 /** The client's timeout, which is longer than a member's request timeout. */
@@ -132,6 +133,7 @@ export class Client {
       text: `${this.name}: ${operation.text}`,
       process: this.connection.process,
       operation,
+      startMs,
     };
     const messages: Buffer[] = [];
     const { method, timeoutMs = timeoutOf(this.context.plan) } = operation;
@@ -298,6 +300,7 @@ export class Client {
         frontend.machine.leases.bytes > process.thresholds.leasesBytes
       )
         world.recordExemption('leaseLimit');
+      else if (this.#hasWaitedForLongRead(call)) world.recordExemption('longRead');
       else rejections.checkOverloaded({ ...call, error });
       return true;
     }
@@ -306,6 +309,23 @@ export class Client {
       return true;
     }
     return operation.faults?.some((fault) => isError(error, fault)) ?? false;
+  }
+
+  /**
+   * Whether a call has queued behind a scan that is still running. With steps of one key and the slow event loop of a
+   * busy member, scanning a thousand keys can outlast a timeout.
+   */
+  #hasWaitedForLongRead({ startMs, timeoutMs }: CompletedCall<unknown>['call']): boolean {
+    const { world, openCalls } = this.context;
+    const isAhead = (open: OpenCall): boolean =>
+      open.process === this.connection.process &&
+      open.startMs <= startMs &&
+      open.operation.method.startsWith('KV/');
+    return (
+      world.clock.now() - startMs >= timeoutMs / 2 &&
+      world.hasReachedSince('a read waits for a long slot', startMs) &&
+      openCalls.values().some(isAhead)
+    );
   }
 
   #isRejectedForSpace(

@@ -17,6 +17,8 @@ export const exemptions = {
   endedGrant:
     'the outcome of a grant with a chosen ID is unknown, because its lease has ended before the response',
   shortDeadline: 'a call with a short timeout is dropped after at least half of that time',
+  longRead:
+    'a call is dropped after half of its timeout, while it waits for the slot of an earlier long read',
   memoryLimit: 'a request is rejected because a memory pool is exhausted',
   leaseLimit: 'a request is rejected because the leases exceed their memory budget',
   invalidToken: 'an auth token is rejected, because a member loses its tokens when it restarts',

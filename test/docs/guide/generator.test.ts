@@ -90,7 +90,7 @@ test('a "commands" block of the guide runs in the repository root and keeps file
 test('a "compare" block of the guide lists the seeded bugs that the given test techniques catch', async () => {
   const query = 'rules or stories, and no other';
   const lines = await generateBlock('<!-- compare -->', query, '  1 2 3');
-  assert.deepEqual(lines, [query, '  11 12 24 32 48']);
+  assert.deepEqual(lines, [query, '  11 12 24 32']);
   const [, late = ''] = await generateBlock('<!-- compare -->', 'exploration, and not simulation');
   assert.ok(late.split(' ').includes('28'), late);
   assert.deepEqual(await generateBlock('<!-- compare -->', 'crashes, and not crashes'), [

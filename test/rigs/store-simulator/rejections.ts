@@ -55,7 +55,15 @@ export class RejectionRules {
 
   checkOverloaded(call: FailedCall): void {
     const cause = isShortOfMemory(call) ? 'memoryLimit' : this.#causeOfShedding(call);
-    this.#require(cause, 'a request is rejected only under overload', call);
+    const rule = 'a request is rejected only under overload';
+    this.#require(cause ?? this.#causeAtLeader(call), rule, call);
+  }
+
+  /** A leader refuses a forwarded command for which it has no disk space. */
+  #causeAtLeader({ connection }: FailedCall): Exemption | null {
+    const { leader } = this.#cluster;
+    const isForwarded = leader !== null && leader.name !== connection.process.name;
+    return isForwarded && this.#space.isLowOnSpace(leader) ? 'fullDiskOnPath' : null;
   }
 
   #causeOfUnavailable({ connection, method, startMs }: FailedCall): Exemption | null {

@@ -288,7 +288,7 @@ test('an engine snapshot taken after a disk-full error has the contents at the t
       return false;
     }
   };
-  while (!writeNext()) await new Promise((resolve) => setImmediate(resolve));
+  while (!writeNext()) await setImmediate();
   assert.equal((await taking).position.index, 1);
   await engine.close();
 });

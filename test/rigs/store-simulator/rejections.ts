@@ -60,7 +60,9 @@ export class RejectionRules {
   }
 
   /** A leader refuses a forwarded command for which it has no disk space. */
-  #causeAtLeader({ connection }: FailedCall): Exemption | null {
+  #causeAtLeader({ connection, method }: FailedCall): Exemption | null {
+    if (!/^KV\/(Put|DeleteRange|Txn|Compact)$|^Lease\/Lease(Grant|Revoke)$/.test(method))
+      return null;
     const { leader } = this.#cluster;
     const isForwarded = leader !== null && leader.name !== connection.process.name;
     return isForwarded && this.#space.isLowOnSpace(leader) ? 'fullDiskOnPath' : null;

@@ -19,10 +19,11 @@ export const releases = {
   '0.5.0': 'd91ecdf177c7593a1730721f43e9518e9accdf12',
   '0.6.0': 'f95f75dff89b0673e55aafcc6b8b5c242b1e0393',
   '0.7.0': 'cca26efe8290ff075382fa05567454171de7aaa8',
+  '0.8.0': '073e02996555402024d7d699150203b3340479c3',
 } as const;
 
 /** The oldest release that can share a cluster with this version. */
-export const oldestPeer: string = releases['0.7.0'];
+export const oldestPeer: string = releases['0.8.0'];
 
 const root = repositoryFile('');
 const hasReleaseCommits = Object.values(releases).every(

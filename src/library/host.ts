@@ -2,11 +2,11 @@
 
 import { randomBytes } from 'node:crypto';
 import { open, stat } from 'node:fs/promises';
+import { getHeapStatistics } from 'node:v8';
 import { type Folders, realFolders } from '../cluster/startup/folders.ts';
 import { lockHolderOf } from '../persistence/disk/node-disk.ts';
 import { type Disk, type DiskObserver, nodeDisk } from '../persistence/index.ts';
-import { defaultSettings } from '../raft/index.ts';
-import type { SnapshotInterval } from './node/snapshot-failures.ts';
+import { defaultSettings, type Settings } from '../raft/index.ts';
 import type { WarningCode } from './warnings.ts';
 
 /** The part of a `FileHandle` that is needed to read a backup. */
@@ -31,7 +31,8 @@ export interface Host extends Folders {
   createId(): string;
   warn(code: WarningCode, message: string): void;
   /** Determines how long a log may grow in memory while snapshots fail: see snapshot-failures.ts. */
-  readonly minSnapshotInterval: SnapshotInterval;
+  readonly minSnapshotInterval: Pick<Settings, 'snapshotEntries' | 'snapshotBytes'>;
+  heap(): { readonly usedBytes: number; readonly maxBytes: number };
 }
 
 export const realHost: Host = {
@@ -47,4 +48,8 @@ export const realHost: Host = {
   createId: () => randomBytes(16).toString('hex'),
   warn: (code, message) => process.emitWarning(message, { code }),
   minSnapshotInterval: defaultSettings,
+  heap() {
+    const { used_heap_size, heap_size_limit } = getHeapStatistics();
+    return { usedBytes: used_heap_size, maxBytes: heap_size_limit };
+  },
 };

@@ -8,7 +8,7 @@ import {
   describeValue,
 } from '../common/options.ts';
 import type { Shutdown } from '../common/shutdown.ts';
-import type { RaftStatus } from '../raft/index.ts';
+import { asLogIndex, type RaftStatus } from '../raft/index.ts';
 import type { Operation, Outcome } from '../replica/index.ts';
 import type { ControlRequest } from './admin/control-request.ts';
 import type { Controls } from './admin/controls.ts';
@@ -58,6 +58,7 @@ interface NodeLifecycle<Query> {
   readonly exclusion: string | null;
   readonly wrongState: string | null;
   readonly commandVersion: number;
+  readonly appliedIndex: number;
   whenReady(): Promise<boolean>;
   stop(): void;
 }
@@ -144,7 +145,7 @@ export class RaftNode<Command, Query, Result> {
    * After a normal stop, the copy no longer changes.
    *
    * @throws OperationError if the local state is unreliable: the node has stopped after a failure, has diverged from
-   * the majority, or is still recovering from file corruption
+   * the others, or is still recovering from file corruption
    * @throws whatever the machine throws
    */
   queryStale(...[query]: Asking<Query>): Result {
@@ -258,7 +259,12 @@ export class RaftNode<Command, Query, Result> {
    * shown as a follower without a leader, with the reason in `haltReason`.
    */
   status(): NodeStatus {
-    return { ...this.#parts.lifecycle.replica.status(), damage: this.#parts.corruption() };
+    const { lifecycle, corruption } = this.#parts;
+    const status = lifecycle.replica.status();
+    // A node may stop within a batch of entries, which its core has not counted as applied.
+    const lastApplied = lifecycle.ending.hasBegun ? lifecycle.appliedIndex : 0;
+    const appliedIndex = asLogIndex(Math.max(status.appliedIndex, lastApplied));
+    return { ...status, appliedIndex, damage: corruption() };
   }
 
   /** Explains in plain text what this node is waiting for, and lists its current warnings. */
@@ -311,6 +317,9 @@ export class RaftNode<Command, Query, Result> {
    * can call this on any node. Commands continue meanwhile.
    *
    * The file replaces one of the same name when it is complete and durable.
+   *
+   * A node that has stopped after a divergence, or because `apply` threw, writes its last state instead, and only to a
+   * new file: see docs/library/checks.md.
    *
    * @param options `timeoutMs` applies to capturing the state, not to writing the file
    * @throws OperationError when no leader confirms the state in time, or this node stops

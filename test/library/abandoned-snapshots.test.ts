@@ -188,7 +188,13 @@ for (const [name, source] of Object.entries(sources)) {
       read();
       return { kind: 'refused', reason: 'timedOut' };
     };
-    const options = { host: realHost, machineVersion: 0, cluster: '', appliedIndex: () => 0 };
+    const options = {
+      host: realHost,
+      machineVersion: 0,
+      cluster: '',
+      lastState: () => null,
+      appliedIndex: () => 0,
+    };
     const backups = new Backups({ ...options, operations: { submit } as never });
     await backups.write('unused', { timeoutMs: 1, limitMs: 1 });
     read();

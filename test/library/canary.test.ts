@@ -64,3 +64,19 @@ test('an old node refuses the snapshot of a canary, says why, and catches up fro
   assert.equal(await cluster.query('b'), 120);
   assert.doesNotMatch(cluster.node('b').explain(), /machine version 2/);
 });
+
+test('an upgraded node postpones its snapshot only while half of the heap is free', async () => {
+  const heap = { usedBytes: 0, maxBytes: 2 ** 30 };
+  const options = { machine: () => new Sum(), machineVersion: 1, settings };
+  const cluster = new DurableCluster(options, { heap: () => heap });
+  await cluster.start('abc');
+  await cluster.command('a', 0);
+  await cluster.node('c').stop();
+  await cluster.start('ab', { machineVersion: 2 });
+  for (let count = 0; count < 30; count++) await cluster.command('a');
+  const { snapshotIndex, appliedIndex } = cluster.node('a').status();
+  assert.ok(snapshotIndex < appliedIndex - 30);
+  heap.usedBytes = heap.maxBytes / 2;
+  await cluster.clock.advance(1500);
+  assert.ok(cluster.node('a').status().snapshotIndex >= appliedIndex);
+});

@@ -69,7 +69,7 @@ test('a node whose state differs from a majority stops, and says what differs', 
   const [a, b, c] = cluster.nodes;
   assert.match(
     stackOf(b) ?? '',
-    /^the machines have diverged .* at index \d+ of the log: the values or results of b differ .*replace the node/,
+    /^the machines have diverged at index \d+ of the log: the snapshot values of b differ .*checks\.md/,
   );
   assert.deepEqual([stackOf(a), stackOf(c)], [null, null]);
   assert.equal(await advanceUntilSettled(cluster.clock, a?.query('sum') ?? Promise.reject()), 6);
@@ -142,19 +142,16 @@ async function restartWithChangedMachine(version: Partial<SumOptions>): Promise<
   return { node, reported };
 }
 
-test('a node halts on log replay if its state machine changed without a new machineVersion', async () => {
-  const { node } = await restartWithChangedMachine({ machineVersion: 1 });
-  assert.match(stackOf(node) ?? '', /of a differ .*needs a higher machineVersion/);
-});
-
-test('a node without machineVersion keeps running if a change of its state machine affects no result, and reports it', async () => {
-  const { node, reported } = await restartWithChangedMachine({});
-  assert.equal(stackOf(node), null);
-  assert.deepEqual(
-    reported.map(({ nodes }) => nodes),
-    [['a']],
-  );
-});
+for (const [name, version] of Object.entries({ with: { machineVersion: 1 }, without: {} })) {
+  test(`${name} machineVersion, a node stops if its replay gives another state than all voters had`, async () => {
+    const { node, reported } = await restartWithChangedMachine(version);
+    assert.match(stackOf(node) ?? '', /of a differ .*needs a higher machineVersion/);
+    assert.deepEqual(
+      reported.map(({ nodes, isConclusive }) => [nodes, isConclusive]),
+      [[['a'], true]],
+    );
+  });
+}
 
 // Nodes of different releases compare these hashes. The snapshot of the sessions is part of them.
 test('the hash of a state and the digest of its results are the same in every release', async (t) => {

@@ -100,7 +100,7 @@ for (const version of ['0.1.0', '0.2.0', '0.3.0', '0.4.0'] as const) {
   });
 }
 
-test('nodes of 0.7.0 can be upgraded one at a time, and downgraded again', async (t) => {
+test('nodes of 0.8.0 can be upgraded one at a time, and downgraded again', async (t) => {
   const divergences: current.Divergence[] = [];
   const overrides = {
     settings: { snapshotEntries: 12 },
@@ -128,7 +128,7 @@ test('nodes of 0.7.0 can be upgraded one at a time, and downgraded again', async
 
 for (const [leader, upgraded] of [
   ['an upgraded', 'ac'],
-  ['a 0.7.0', 'c'],
+  ['a 0.8.0', 'c'],
 ] as const) {
   test(`a wiped voter rejoins during an upgrade, under ${leader} leader`, async (t) => {
     const cluster = new TcpCluster(t, () => ({ ...options(), rejoinAs: 'voter' as const }));
@@ -256,7 +256,7 @@ const withFee = (fee: number) => ({
 
 test('a log of 0.7.0 opens with the program that last wrote it, but not with one that changes its results', async (t) => {
   const cluster = new TcpCluster(t, () => withFee(1), ['a']);
-  cluster.library = latest;
+  cluster.library = await earlierLibrary(releases['0.7.0']);
   await cluster.bootstrap(100);
   await commandAndComparison(cluster.nodeOf('a'), 100);
   await commandAndComparison(await cluster.start('a', withFee(5)), 100);
@@ -266,7 +266,7 @@ test('a log of 0.7.0 opens with the program that last wrote it, but not with one
   assert.equal(await (await cluster.start('a', withFee(5))).query('sum', longTimeout), 285);
 });
 
-test('a node of 0.7.0 catches up from a snapshot with shared objects', async (t) => {
+test('a node of 0.8.0 catches up from a snapshot with shared objects', async (t) => {
   const shared = { text: 'a' };
   const machine = () => {
     const notes = new Notes();
@@ -280,3 +280,22 @@ test('a node of 0.7.0 catches up from a snapshot with shared objects', async (t)
   cluster.library = latest;
   assert.equal(await (await cluster.start('c')).query(null, longTimeout), 23);
 });
+
+for (const wrong of ['0.8.0', 'this version']) {
+  test(`during an upgrade, a node of ${wrong} stops if its results differ from those of the other version`, async (t) => {
+    const [majority, minority] = wrong === '0.8.0' ? [current, latest] : [latest, current];
+    const cluster = new TcpCluster(t, () => withFee(0));
+    cluster.library = majority;
+    await cluster.bootstrap(0);
+    cluster.library = minority;
+    const doubling = () => {
+      const sum = new Sum();
+      return Object.assign(sum, { apply: (amount: number) => (sum.total += 2 * amount) });
+    };
+    const node = await cluster.start('c', { machine: doubling });
+    await node.ready;
+    await cluster.nodeOf('a').command(1, longTimeout);
+    assert.match(`${await node.stopped}`, /command results of c differ/);
+    assert.equal(await cluster.nodeOf('b').query('sum', longTimeout), 1);
+  });
+}

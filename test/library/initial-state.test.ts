@@ -201,7 +201,10 @@ test('a replay from the wrong initial state is neither served nor made permanent
   for (let sold = 0; sold < 3; sold++) await cluster.command('a');
   await cluster.clock.advance(7000);
   await cluster.start('a', { machine: unreadable, settings: { snapshotEntries: 1 } });
-  await assert.rejects(cluster.query('a'), /state is wrong/);
+  await assert.rejects(
+    cluster.query('a'),
+    /cannot replay the log from the cluster's initial state/,
+  );
   await cluster.start('a', { machine: tickets(1) });
   assert.equal(await cluster.query('a'), 3);
 });

@@ -337,7 +337,7 @@ test('a node with machineVersion that halted on divergence recovers when restart
   await cluster.command('a', 5);
   assert.match(
     `${await advanceUntilSettled(cluster.clock, cluster.node('c').stopped)}`,
-    /Restart it with/,
+    /state is wrong/,
   );
   await cluster.start('c');
   await cluster.clock.advance(comparisonMs);
@@ -357,7 +357,7 @@ for (const version of [{}, { machineVersion: 1 }]) {
     // Without a machine version, only the result of a command proves the divergence.
     await addOnes(cluster, 1);
     await cluster.clock.advance(comparisonMs);
-    await assert.rejects(cluster.query('c'), /replace the node/);
+    await assert.rejects(cluster.query('c'), /state is wrong/);
     await cluster.start('d', { isJoining: true });
     await advanceUntilSettled(cluster.clock, cluster.node('a').changeMembership([...'abd']));
     await cluster.clock.advance(comparisonMs);
@@ -388,7 +388,7 @@ test('a node that halted because its snapshot contains node-specific data serves
     return {
       apply: (amount: number) => sum.apply(amount),
       query: () => sum.total,
-      snapshot: () => ({ total: sum.total, zone }),
+      snapshot: () => ({ total: sum.total, zone: sum.total && zone }),
       restore: ({ total }: { total: number }) => sum.restore(total),
     };
   };

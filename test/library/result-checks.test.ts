@@ -2,7 +2,8 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { contradict, ResultHasher } from '../../src/library/divergence/result-digest.ts';
+import { contradict } from '../../src/library/divergence/digest.ts';
+import { ResultHasher } from '../../src/library/divergence/result-report.ts';
 import { advanceUntilSettled, Sum } from './cluster.ts';
 import { DurableCluster, type Options } from './durable-cluster.ts';
 
@@ -62,14 +63,14 @@ test('a circular result has no digest', () => {
   assert.equal(hasher.digest, null);
 });
 
-/** Charges a fee for deposits above 50. `padding` enlarges its snapshot. */
+/** Charges a fee for deposits above 50, and accepts at most `max`. `padding` enlarges its snapshot. */
 const bank =
-  (fee: number, padding = 0) =>
+  (fee: number, padding = 0, max = Number.POSITIVE_INFINITY) =>
   () => {
     const sum = new Sum();
     return {
       apply: (amount: number) =>
-        sum.apply(amount > 50 ? amount - fee : amount) && amount > 50 && sum.total,
+        sum.apply(amount > 50 ? Math.min(amount, max) - fee : amount) && amount > 50 && sum.total,
       query: () => sum.total,
       snapshot: () => ({ total: sum.total, padding: ' '.repeat(sum.total > 0 ? padding : 0) }),
       restore: ({ total }: { total: number }) => sum.restore(total),
@@ -99,10 +100,7 @@ for (const [name, [before, after]] of Object.entries(deployments)) {
       await cluster.clock.advance(1500);
       await cluster.start(ids, { machine: bank(5), settings: { snapshotEntries: 1 }, ...after });
       await assert.rejects(cluster.query('a'));
-      assert.match(
-        await stopReason(cluster, 'a'),
-        /state is wrong: replaying .* keep the directory/,
-      );
+      assert.match(await stopReason(cluster, 'a'), /results of a differ .* data is intact/);
       await cluster.start(ids);
       assert.equal(await cluster.query('a'), 119);
     });
@@ -136,19 +134,22 @@ test('compareStates: false accepts changed results, and the checks resume after 
   assert.match(await stopReason(cluster, 'c'), /state is wrong/);
 });
 
-test('if apply returns a random ID, no node answers a query', async () => {
+test('if apply returns a random ID, all nodes stop except the leader, whose result the client has', async () => {
   let next = 0;
   const machine = () => Object.assign(new Sum(), { apply: () => `${'0'.repeat(32)}${next++}` });
   const cluster = new DurableCluster({ machine });
   await cluster.start('abc');
-  await cluster.command('a');
+  await cluster.ready('abc');
+  const leader = `${cluster.node('a').leader}`;
+  await cluster.command(leader);
   await cluster.clock.advance(2000);
-  for (const id of 'abc') {
+  for (const id of 'abc'.replace(leader, '')) {
+    assert.match(await stopReason(cluster, id), /command results .* no majority agrees/);
     await assert.rejects(cluster.query(id), { mayHaveHappened: false, message: /command results/ });
     assert.throws(() => cluster.node(id).queryStale(null), /command results/);
   }
-  const reasons = [...'abc'].map((id) => cluster.node(id).status().haltReason);
-  assert.match(reasons.join(), /no majority agrees/);
+  assert.equal(cluster.node(leader).status().haltReason, null);
+  assert.match(cluster.node(leader).explain(), /have diverged .*checks\.md/);
 });
 
 test('the correct nodes fail no request while a diverged leader is detected and stops', async () => {
@@ -167,7 +168,7 @@ test('the correct nodes fail no request while a diverged leader is detected and 
     new Set(await advanceUntilSettled(cluster.clock, Promise.all(queries))),
     new Set([99]),
   );
-  assert.match(await stopReason(cluster, 'c'), /results of c differ.* replace the node/);
+  assert.match(await stopReason(cluster, 'c'), /results of c differ.* state is wrong/);
   assert.throws(() => cluster.node('c').queryStale(null), /state is wrong/);
   await cluster.start('c', { machine: bank(5) });
   await assert.rejects(cluster.query('c'), /state is wrong/, 'a restart does not hide it');
@@ -175,21 +176,46 @@ test('the correct nodes fail no request while a diverged leader is detected and 
   assert.equal(await cluster.query('c'), 99, 'the correct program repairs the node');
 });
 
-const resolutions = { 'the third voter returns': 'c', 'the wrong program is replaced': 'b' };
-
-for (const [name, restarted] of Object.entries(resolutions)) {
-  test(`two nodes with different results serve nothing until ${name}`, async () => {
-    const cluster = new DurableCluster({ machine: bank(1) });
-    await cluster.start('a');
-    await cluster.start('b', { machine: bank(5) });
-    await cluster.command('a', 100);
-    await cluster.clock.advance(30_000);
-    const refusal = { reason: 'noLeader', message: /until a majority of the voters agrees/ };
-    for (const id of 'ab') await assert.rejects(cluster.query(id), refusal);
-    await cluster.start(restarted);
-    for (const id of ['a', restarted]) assert.equal(await cluster.query(id), 99);
-  });
+/** Starts the leader a, and b with another fee. Returns once b has found that their results differ. */
+async function withTie(): Promise<DurableCluster> {
+  const cluster = new DurableCluster({ machine: bank(1) });
+  await cluster.start('a', { settings: { priority: 1 } });
+  await cluster.start('b', { machine: bank(5) });
+  await cluster.clock.advance(3000);
+  assert.equal(await cluster.command('a', 100), 99);
+  await cluster.clock.advance(1500);
+  assert.throws(() => cluster.node('b').queryStale(null), /serves no requests/);
+  return cluster;
 }
+
+test("in a tie, the leader's results are the reference, and the other node stops without the third", async () => {
+  const cluster = await withTie();
+  assert.equal(await cluster.query('a'), 99);
+  await cluster.clock.advance(6000);
+  assert.match(`${cluster.node('b').status().haltReason}`, /results of b differ/);
+  await cluster.start('b');
+  for (const id of 'ab') assert.equal(await cluster.query(id), 99);
+});
+
+test('a node in a tie serves again if the third voter confirms its results in time', async () => {
+  const cluster = await withTie();
+  await cluster.start('c', { machine: bank(5) });
+  assert.equal(await cluster.query('b'), 95);
+  assert.match(await stopReason(cluster, 'a'), /results of a differ/);
+});
+
+test('checkpoints continue if most voters of the last one are removed before they report', async () => {
+  const cluster = new DurableCluster({ machine: bank(1) });
+  await cluster.start('a', { settings: { priority: 1 } });
+  await cluster.start('bc', { compareStates: false });
+  await cluster.command('a', 100);
+  await cluster.clock.advance(1500);
+  await cluster.start('d', { isJoining: true });
+  await cluster.start('e', { isJoining: true, machine: bank(1, 0, 500) });
+  await advanceUntilSettled(cluster.clock, cluster.node('a').changeMembership([...'ade']));
+  await cluster.command('a', 1000);
+  assert.match(await stopReason(cluster, 'e'), /results of e differ/);
+});
 
 test('a deployment that adds a property to results stops no node', async () => {
   const program = (added: object) => () => {

@@ -5,12 +5,14 @@ import { randomBytes } from 'node:crypto';
 import { cpSync } from 'node:fs';
 import { test } from 'node:test';
 import { deserialize, serialize } from 'node:v8';
-import { fingerprintOf, fingerprintOfSnapshot } from '../../src/library/divergence/fingerprint.ts';
+import { summaryOf } from '../../src/library/divergence/fingerprint.ts';
 import { bytesFormat, startNode } from '../../src/library/index.ts';
 import { hangMs, repositoryFile } from '../support/process.ts';
 import { temporaryDirectory } from '../system/package/packed.ts';
 import { advanceUntilSettled, Sum } from './cluster.ts';
 import { DurableCluster, type Options } from './durable-cluster.ts';
+
+const fingerprintOf = (snapshot: unknown) => summaryOf(snapshot)?.fingerprint ?? null;
 
 /** Stores the note of each seat. A command without a note leaves an undefined field. */
 class Bookings {
@@ -63,16 +65,16 @@ test('state fingerprints depend on the values in a state, but not on their order
   const rotated = { right: null, left: { key: 1, left: null, right: null }, key: 2 };
   assert.deepEqual(fingerprintOf(tree), fingerprintOf(rotated));
   assert.deepEqual(fingerprintOf(new Set(['a,b', 2])), fingerprintOf([2, 'b,a']));
-  assert.deepEqual(fingerprintOfSnapshot(Buffer.from('[1,2]')), fingerprintOfSnapshot('[2, 1]'));
-  const values = [12, 21, [12, 12], 'a', true, new Date(5), { a: 1, b: 2 }, { a: 2, b: 1 }];
+  assert.deepEqual(fingerprintOf(Buffer.from('[1,2]')), fingerprintOf('[2, 1]'));
+  const values = [12, 21, [12, 12], ['a'], true, new Date(5), { a: 1, b: 2 }, { a: 2, b: 1 }];
   assert.equal(new Set(values.map((value) => `${fingerprintOf(value)}`)).size, values.length);
 });
 
 test('binary and circular snapshots have no fingerprint', () => {
   const circular: unknown[] = [];
   circular.push(circular);
-  assert.equal(fingerprintOfSnapshot(circular), null);
-  assert.equal(fingerprintOfSnapshot(serialize({ a: 1 })), null);
+  assert.equal(fingerprintOf(circular), null);
+  assert.equal(fingerprintOf(serialize({ a: 1 })), null);
 });
 
 // Logs contain fingerprints, so nodes of different releases compare them.
@@ -180,26 +182,6 @@ test('without machineVersion, a timestamp in the state only causes a warning', a
   assert.deepEqual(new Set(cluster.warningsOf('c')), new Set(['RAFTWRIGHT_STATES_DIFFER']));
 });
 
-test('only a node that its peers have outvoted advises its replacement, and says when that is safe', async () => {
-  const cluster = new DurableCluster({ machine: () => new Sum(), machineVersion: 1 });
-  const restartWrongly = async (id: string): Promise<string> => {
-    await cluster.start(id, { machine: () => new Doubling() });
-    return `${await advanceUntilSettled(cluster.clock, cluster.node(id).stopped)}`;
-  };
-  await cluster.start('abc');
-  await cluster.command('a');
-  for (const _ of ['live', 'after a restart']) {
-    assert.match(
-      await restartWrongly('c'),
-      /replace the node\. That is safe for only one member at a time/,
-    );
-  }
-  await cluster.start('c');
-  const replayed = await restartWrongly('b');
-  assert.match(replayed, /data is intact: keep the directory/);
-  assert.doesNotMatch(replayed, /replace/);
-});
-
 test('with binary snapshots, a diverged node is detected by comparing command results', async () => {
   const binary = (sum: Sum) => ({
     apply: (amount: number) => sum.apply(amount),
@@ -225,7 +207,7 @@ test('a node with compareStates: false keeps serving although its state differs 
   await cluster.command('a', 5);
   await cluster.clock.advance(8000);
   assert.equal(await cluster.query('c'), 10);
-  assert.deepEqual(cluster.warningsOf('c'), ['RAFTWRIGHT_STATES_DIFFER']);
+  assert.deepEqual(cluster.warningsOf('c'), []);
 });
 
 test('a node verifies its state against the initial state and fingerprints in a log written by 0.6.0', async (t) => {
@@ -246,7 +228,7 @@ test('a node verifies its state against the initial state and fingerprints in a 
   );
 });
 
-test('divergence in a state larger than 512 KiB is detected even if no further commands are sent', async () => {
+test('divergence in a large state is detected even if no further commands are sent', async () => {
   const cluster = new DurableCluster({ machine, machineVersion: 1 });
   const instances: Bookings[] = [];
   await cluster.start('ab');
@@ -255,7 +237,7 @@ test('divergence in a state larger than 512 KiB is detected even if no further c
   await cluster.query('c');
   instances[0]?.seats.set('x', { note: 'n '.repeat(2 ** 19) });
   await cluster.clock.advance(15_000);
-  assert.deepEqual(cluster.warningsOf('c'), ['RAFTWRIGHT_STATES_DIFFER', 'RAFTWRIGHT_STATE_WRONG']);
+  assert.deepEqual(cluster.warningsOf('c'), ['RAFTWRIGHT_STATE_WRONG']);
   const { lastIndex } = cluster.node('a').status();
   await cluster.clock.advance(15_000);
   assert.equal(cluster.node('a').status().lastIndex, lastIndex);
@@ -347,4 +329,12 @@ test('with machineVersion, a restore that changes derived values stops no node, 
   await cluster.start('c');
   await cluster.clock.advance(12_000);
   assert.equal(await cluster.query('c'), 3);
+});
+
+test('a node whose snapshots fail stops with that reason before its log fills the heap', async () => {
+  const heap = () => ({ usedBytes: 200 * 2 ** 20, maxBytes: 256 * 2 ** 20 });
+  const cluster = new DurableCluster({ machine, settings, nodes: ['a'] }, { heap });
+  await cluster.start('a');
+  await cluster.command('a', { seat: 'x' });
+  await assert.rejects(book(cluster, 60), /note is undefined.* no room for a longer log/);
 });

@@ -1,9 +1,11 @@
 /** Takes backups of a running node, without blocking its commands. */
 
-import { resolve } from 'node:path';
+import { basename, dirname, resolve } from 'node:path';
 import { OpenParts, SnapshotAbortedError } from '../../machine/snapshot-parts.ts';
+import { asLogIndex } from '../../raft/index.ts';
 import type { Outcome } from '../../replica/index.ts';
 import type { Host } from '../host.ts';
+import type { AnyTextMachine } from '../machine/text-machine.ts';
 import type { Operations } from '../node/operations.ts';
 import type { TimeLimits } from '../node/time-limits.ts';
 import { chunkBytes } from './backup-format.ts';
@@ -12,6 +14,8 @@ import { writeBackup } from './backup-writing.ts';
 export interface BackupsOptions<Query> {
   readonly host: Host;
   readonly operations: Pick<Operations<Query>, 'submit'>;
+  /** Returns the machine if the node has stopped, but its state may still be saved. */
+  readonly lastState: () => AnyTextMachine<Query> | null;
   readonly machineVersion: number;
   readonly cluster: string;
   /** The index of the last command that the machine has applied. */
@@ -37,6 +41,8 @@ export class Backups<Query> {
    * @throws Error when the file cannot be written
    */
   async write(path: string, limits: TimeLimits): Promise<Outcome<unknown>> {
+    const machine = this.#options.lastState();
+    if (machine !== null) return this.#writeLastState(resolve(path), machine);
     const writing = this.#write(resolve(path), limits);
     this.#running.add(writing);
     try {
@@ -44,6 +50,17 @@ export class Backups<Query> {
     } finally {
       this.#running.delete(writing);
     }
+  }
+
+  /** No leader confirms this state, and it may be wrong. So it must not replace a regular backup. */
+  async #writeLastState(path: string, machine: AnyTextMachine<Query>): Promise<Outcome<unknown>> {
+    const { host, machineVersion, cluster, appliedIndex } = this.#options;
+    if ((await host.namesIn(dirname(path))).includes(basename(path)))
+      throw new Error(`cannot write the backup ${path}: a stopped node replaces no file`);
+    const index = asLogIndex(appliedIndex());
+    const parts = rechunk(snapshotOf(machine));
+    await writeBackup(host, path, { machineVersion, index, cluster }, parts);
+    return { kind: 'done', result: null, index };
   }
 
   async #write(path: string, limits: TimeLimits): Promise<Outcome<unknown>> {
@@ -89,6 +106,18 @@ export class Backups<Query> {
     this.#isStopped = true;
     await Promise.allSettled(this.#running);
   }
+}
+
+/** @throws whatever the machine throws */
+function snapshotOf(machine: AnyTextMachine<never>): Iterable<Uint8Array> {
+  let parts: Iterable<Uint8Array> = [];
+  const take = (taken: Iterable<Uint8Array>): void => {
+    parts = taken;
+  };
+  const request = { take, failure: null as { readonly error: unknown } | null };
+  machine.query(request);
+  if (request.failure !== null) throw request.failure.error;
+  return parts;
 }
 
 /** Splits large parts and merges small ones, to get chunks of roughly `chunkBytes`. */

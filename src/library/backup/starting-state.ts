@@ -31,7 +31,7 @@ import { BackupError } from './backup-format.ts';
 import { type OpenBackup, readBackup } from './backup-reading.ts';
 import { type ReplayOptions, replaySurvivor } from './survivor.ts';
 
-interface StartingState extends Omit<ReplayOptions, 'machine' | 'version' | 'compareStates'> {
+interface StartingState extends Omit<ReplayOptions, 'machine' | 'version'> {
   readonly host: Host;
   readonly node: CommonOptions;
   /** The path of a backup file or of a surviving node's directory; null to start from the machine's initial state. */
@@ -98,14 +98,9 @@ async function restoreFromSurvivor(
   startingState: StartingState,
 ): Promise<Log> {
   const { host, node, machine, registry, warnings } = startingState;
-  const { machineVersion: version = 0, compareStates = true } = node;
+  const { machineVersion: version = 0 } = node;
   const { files } = machine;
-  const replayOptions = {
-    ...startingState,
-    version,
-    compareStates,
-    machine: withSessions(machine),
-  };
+  const replayOptions = { ...startingState, version, machine: withSessions(machine) };
   try {
     const { usedVersion, hash, report } = await replaySurvivor(host, path, replayOptions);
     registry.beginAtVersion(usedVersion);

@@ -21,6 +21,7 @@ import { SnapshotReader } from '../../persistence/snapshots/snapshot-file.ts';
 import { readStore, refusalOf } from '../../persistence/store-reading.ts';
 import { restoreParts } from '../../replica/restoring.ts';
 import { MachineChecks, type MachineChecksOptions } from '../divergence/machine-checks.ts';
+import type { RestoreCheck } from '../divergence/restore-check.ts';
 import { recoveryPage } from '../errors.ts';
 import type { Host } from '../host.ts';
 import { type LoggedCommand, loggedCommandFormat } from '../machine/logged-command.ts';
@@ -30,10 +31,9 @@ import { Warnings } from '../warnings.ts';
 
 /** The state machine and options used to replay a surviving node's log. The replay has its own client sessions. */
 export type ReplayOptions = Pick<RegistryMachineOptions<never>, 'machine' | 'initialState'> &
-  Pick<
-    MachineChecksOptions,
-    'machine' | 'version' | 'formats' | 'clock' | 'compareStates' | 'restoreCheck'
-  >;
+  Pick<MachineChecksOptions, 'machine' | 'version' | 'formats' | 'clock'> & {
+    readonly restoreCheck: RestoreCheck | null;
+  };
 
 export interface RecoveryResult {
   /** The highest version of any command. */
@@ -45,7 +45,7 @@ export interface RecoveryResult {
 }
 
 const divergedSurvivorMessage =
-  'its state differs from that of a majority, according to the hashes in its log. Use the program that wrote the log, ' +
+  'its state differs from the one that its log records. Use the program that wrote the log, ' +
   'another survivor or a backup. To accept the state as it is, set compareStates: false';
 
 const isWithin = (path: string, folder: string): boolean =>
@@ -99,11 +99,14 @@ export async function replaySurvivor(
     const { identity, replay } = await readSurvivor(host, disk);
     const old = { ...replayOptions, id: identity.node };
     const warnings = new Warnings(() => {});
-    const checks = new MachineChecks({ ...old, warnings, onDiverged() {}, onResolved() {} });
+    const { restoreCheck } = old;
+    const checks =
+      restoreCheck &&
+      new MachineChecks({ ...old, restoreCheck, warnings, onDiverged() {}, onResolved() {} });
     const machine = new RegistryMachine({ ...old, checks });
-    checks.states.recordStoredEntries(replay.entries);
+    machine.checkStored(null, replay.entries);
     const last = await applyLog(disk, replay, machine).finally(() => {
-      if (checks.verdict.objection !== null) throw new Error(divergedSurvivorMessage);
+      if (checks?.objection) throw new Error(divergedSurvivorMessage);
     });
     machine.endReplay();
     const committed = await committedIndexOf(disk, replay);

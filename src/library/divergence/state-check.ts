@@ -1,156 +1,136 @@
-/**
- * Evaluates the comparisons of the nodes' snapshots in the log.
- *
- * Correct nodes may have different snapshots, so a difference usually causes only a warning. But `machineVersion`
- * promises that all nodes with that version run the same code. If the values in a node's state then differ from those of
- * a majority, it stops: see fingerprint.ts and `differsFromMajority`.
- */
+/** Computes this node's reports on its state, and says when the leader should open a checkpoint for them. */
 
-import type { Entry } from '../../raft/index.ts';
-import type { InternalCommand, StateHash } from '../machine/internal-commands.ts';
-import { internalCommandIn, type LoggedCommand } from '../machine/logged-command.ts';
-import type { Comparison } from '../machine/machine-registry.ts';
-import type { Text } from '../machine/text.ts';
-import { differsFromMajority, divergenceOf } from './divergence.ts';
-import { StateHasher, type StateHasherOptions } from './state-hasher.ts';
-import { StoredResults } from './stored-results.ts';
-import type { Verdict } from './verdict.ts';
+import { messageOf } from '../../common/message-of.ts';
+import type { Clock } from '../../replica/index.ts';
+import type { NodeFormats } from '../formats.ts';
+import type { Warnings } from '../warnings.ts';
+import { type Checkpoint, type Evidence, isComplete, isRefuted } from './checkpoint.ts';
+import { contradict } from './digest.ts';
+import type { RestoreCheck } from './restore-check.ts';
+import {
+  comparedParts,
+  hashState,
+  maxComparedBytes,
+  type StateReport,
+  StateTooLargeError,
+  stateEvidence,
+} from './state-report.ts';
 
-export interface StateCheckOptions extends StateHasherOptions {
-  readonly id: string;
-  /** If false, a divergence is only reported, and does not stop the node. */
-  readonly compareStates: boolean;
-  readonly verdict: Verdict;
+const minIntervalMs = 5000;
+
+/** A leader spends at most 1/100 of its time on hashing. Other nodes skip checkpoints that would take over 1/25. */
+const [leaderPauseFactor, followerPauseFactor] = [100, 25];
+
+export interface StateCheckOptions {
+  /** Its first snapshot part contains the sessions, and the other parts the user's state machine. */
+  readonly machine: { snapshotParts(): Iterable<Uint8Array> };
+  readonly formats: NodeFormats<unknown, unknown, unknown>;
+  /** The version of the machine; 0 for none. */
+  readonly version: number;
+  readonly restoreCheck: RestoreCheck;
+  readonly clock: Clock;
+  readonly warnings: Warnings;
+}
+
+/** The state of a `StateCheck`, as stored in snapshots. */
+export interface SavedStates {
+  readonly checkpoint: Checkpoint<StateReport> | null;
+  readonly resultProperties: number | null;
+  readonly mayDiffer: boolean;
 }
 
 export class StateCheck {
-  readonly hasher: StateHasher;
+  readonly evidence: Evidence<StateReport> = stateEvidence;
+  checkpoint: Checkpoint<StateReport> | null = null;
+  /** Whether a command, a restore or a restart may have changed a state since the last checkpoint. */
+  mayHaveChanged = false;
+  /** See `StateReport`. NaN if it is unknown. */
+  resultProperties = 0;
+  /** The size of the state when it was last encoded. */
+  stateBytes = 0;
   readonly #options: StateCheckOptions;
-  readonly #storedResults = new StoredResults();
-  /** The hash of this node's state at the latest comparison; null if it is unknown. */
-  localHash: StateHash | null = null;
-  /** Whether this node has reached a state that the log records. */
-  hasMatchedLog = false;
-  /** Whether `localHash` was computed after the last restore. */
-  #isHashCurrent = false;
-  #needsComparison = false;
-  /** Whether the current state comparison follows one in which the nodes' hashes differed. */
-  #isFollowUp = false;
-  /** The indices of the last entry, and of the last comparison with a report, in the log at startup. */
-  #stored = { lastIndex: 0, comparisonIndex: 0 };
+  /** When the last hashing ended, and how long it took. */
+  #hashing = { endMs: Number.NEGATIVE_INFINITY, tookMs: 0 };
+  /** Whether `checkpoint.own` was computed since the last restore. */
+  #isReportCurrent = false;
 
   constructor(options: StateCheckOptions) {
     this.#options = options;
-    this.hasher = new StateHasher(options);
   }
 
-  /** Whether the leader should start a comparison, given that the last one was `ms` ago. */
-  isDueAfter(ms: number): boolean {
-    const { isWithinTimeBudget, intervalMs } = this.hasher;
-    return (
-      this.#options.compareStates && this.#needsComparison && isWithinTimeBudget && ms >= intervalMs
-    );
+  save(): SavedStates {
+    const { checkpoint, resultProperties } = this;
+    return { checkpoint, resultProperties, mayDiffer: this.#options.restoreCheck.mayDiffer };
   }
 
-  /** The report that this node must submit, or null. */
-  missingReport({ index, voters, states }: Comparison): InternalCommand | null {
-    const { id } = this.#options;
-    if (this.localHash === null || !voters.includes(id) || states.has(id)) return null;
-    return { kind: 'state', node: id, index, ...this.localHash, results: null };
-  }
-
-  recordStoredEntries(entries: readonly Entry<LoggedCommand>[]): void {
-    const reportIn = (entry: Entry<LoggedCommand> | undefined) => {
-      const internal = entry?.kind === 'command' ? internalCommandIn(entry.command) : null;
-      return internal?.kind === 'state' ? internal : null;
-    };
-    this.#stored = {
-      lastIndex: entries.at(-1)?.index ?? 0,
-      comparisonIndex: reportIn(entries.findLast(reportIn))?.index ?? 0,
-    };
-  }
-
-  /** Whether the entry at this index was in the log at startup. */
-  isReplayed(index: number): boolean {
-    return index <= this.#stored.lastIndex;
-  }
-
-  recordResult(result: Text, index: number): void {
-    this.#needsComparison = true;
-    if (index < this.#stored.comparisonIndex) this.#storedResults.record(result);
-  }
-
-  /** Requests a comparison because some node has restarted and rebuilt its state. */
-  onNodeRestart(): void {
-    this.#needsComparison = true;
-  }
-
-  /** @param hash the `localHash` of the node that took the snapshot */
-  onRestored(bytes: number, hash: StateHash | null): void {
-    this.localHash = hash?.version === this.#options.version ? hash : null;
-    this.#needsComparison = true;
-    this.#storedResults.onRestored();
-    this.hasher.recordSize(bytes);
-    this.markRestored();
-  }
-
-  /** Records that the state has been through a snapshot, which may have changed its representation. */
-  markRestored(): void {
-    this.hasher.isRestored = true;
-    this.#isHashCurrent = false;
-  }
-
-  /** Handles the start of a state comparison at this log index, by hashing the local state if time allows. */
-  begin(index: number, previous: Comparison | null): void {
-    const { compareStates, formats } = this.#options;
-    // A replay skips most comparisons to save time, but not the last one, which shows what the previous run computed.
-    const isLastStored = index === this.#stored.comparisonIndex;
-    const isDue = this.hasher.isWithinTimeBudget && (compareStates || !this.isReplayed(index));
-    this.#storedResults.onComparison();
-    this.#needsComparison = false;
-    this.#isFollowUp = previous !== null && hasDifferentHashes(previous);
-    const hash = isDue || isLastStored ? this.hasher.hash(this.#isFollowUp) : null;
-    const results = isLastStored ? this.#storedResults.fingerprint(formats.result) : null;
-    this.localHash = hash && { ...hash, results };
-    this.#isHashCurrent = hash !== null;
+  restore(saved: SavedStates | undefined, bytes: number): void {
+    const { version, restoreCheck } = this.#options;
+    const checkpoint = saved?.checkpoint ?? null;
+    this.checkpoint = checkpoint?.own?.version === version ? checkpoint : null;
+    this.resultProperties = saved?.resultProperties ?? Number.NaN;
+    this.mayHaveChanged = true;
+    this.stateBytes = bytes;
+    this.#isReportCurrent = false;
+    restoreCheck.mayDiffer ||= saved?.mayDiffer ?? true;
   }
 
   /**
-   * Evaluates the latest comparison.
-   *
-   * @param index the index of the internal command that may have changed the result
-   * @param isOver whether another comparison begins now
-   * @throws Error if the node must stop
+   * Whether the leader should open a checkpoint, if the last one is `ms` old. A state above `maxComparedBytes` must still
+   * be encoded to see whether it has shrunk, which blocks all nodes. So the interval grows with the square of its size.
    */
-  evaluate(comparison: Comparison, index: number, isOver: boolean): void {
-    const { id, compareStates, verdict } = this.#options;
-    const { states, voters } = comparison;
-    const [local, reported] = [this.localHash, states.get(id)];
-    this.hasMatchedLog ||= [...states.values()].some((other) => isSameState(local, other));
-    // A restore does not excuse a difference that this node already had before it.
-    const isAsReported = reported !== undefined && isSameState(local, reported);
-    const own = local && isAsReported ? { ...local, isRestored: reported.isRestored } : local;
-    const divergence = divergenceOf(comparison, own && { node: id, ...own }, isOver);
-    // If the hashes differ, request a follow-up comparison, which compares decoded values even for large states.
-    if (!this.#isFollowUp && hasDifferentHashes(comparison)) this.#needsComparison = true;
-    const isWrong = compareStates && own !== null && differsFromMajority(comparison, own);
-    if (divergence !== null) {
-      const hasChanged = reported !== undefined && !differsFromMajority(comparison, reported);
-      if (isWrong) verdict.setWrong(divergence.message, hasChanged ? 'replay' : 'outvoted');
-      if (!this.isReplayed(index) || divergence.nodes.includes(id)) verdict.report(divergence);
-    } else if (states.size === voters.length) {
-      if (this.#isHashCurrent && !hasDifferentHashes(comparison)) this.hasher.isRestored = false;
-      verdict.reportAgreement();
-    }
-    // Stop only once this node's report is in the log, so that its peers learn of the divergence.
-    if (isWrong && (isOver || states.has(id) || !voters.includes(id))) verdict.stopIfWrong();
+  isDueAfter(ms: number): boolean {
+    const bySizeMs = minIntervalMs * Math.max(1, this.stateBytes / maxComparedBytes) ** 2;
+    return (
+      this.mayHaveChanged && ms >= Math.max(bySizeMs, leaderPauseFactor * this.#hashing.tookMs)
+    );
   }
-}
 
-function hasDifferentHashes({ states }: Comparison): boolean {
-  return new Set([...states.values()].map(({ hash }) => hash)).size > 1;
-}
+  get hasTimeToHash(): boolean {
+    const { endMs, tookMs } = this.#hashing;
+    return this.#options.clock.now() >= endMs + followerPauseFactor * tookMs;
+  }
 
-function isSameState(a: StateHash | null, b: StateHash): boolean {
-  return a !== null && (a.hash === b.hash || (a.state !== null && `${a.state}` === `${b.state}`));
+  open(index: number, voters: readonly string[], isHashed: boolean): void {
+    this.checkpoint = { index, voters, reports: [], own: isHashed ? this.#report() : null };
+    this.mayHaveChanged = false;
+    this.resultProperties = 0;
+    this.#isReportCurrent = true;
+  }
+
+  /** Once all voters have reported, notes whether the states are identical, or differ without evidence of a bug. */
+  onReported(): void {
+    const { checkpoint } = this;
+    const { restoreCheck } = this.#options;
+    if (!checkpoint?.own || !isComplete(checkpoint) || !this.#isReportCurrent) return;
+    const { own, reports } = checkpoint;
+    const isExcused = (report: StateReport | null): boolean =>
+      report?.version === own.version &&
+      Boolean(report.digest && own.digest && contradict(report.digest, own.digest)) &&
+      !isRefuted(checkpoint, stateEvidence, report);
+    if (reports.every(([, report]) => report?.hash === own.hash)) restoreCheck.mayDiffer = false;
+    else if (reports.some(([, report]) => isExcused(report))) restoreCheck.mayDiffer = true;
+  }
+
+  /** Emits a warning and returns null if the state is too large or cannot be encoded. */
+  #report(): StateReport | null {
+    const { machine, formats, version, restoreCheck, clock, warnings } = this.#options;
+    const startMs = clock.now();
+    try {
+      const parts = comparedParts(machine.snapshotParts());
+      this.stateBytes = parts.reduce((bytes, { length }) => bytes + length, 0);
+      const hashes = hashState(parts, formats.snapshot);
+      warnings.clear('RAFTWRIGHT_COMPARISON_SKIPPED');
+      const resultProperties = Number.isNaN(this.resultProperties) ? null : this.resultProperties;
+      return { version, ...hashes, resultProperties, isRestored: restoreCheck.mayDiffer };
+    } catch (error) {
+      if (error instanceof StateTooLargeError)
+        this.stateBytes = Math.max(this.stateBytes, error.bytes);
+      const message = `skipped the state comparison with other nodes: ${messageOf(error)}. Command results are still compared`;
+      warnings.raise('RAFTWRIGHT_COMPARISON_SKIPPED', message);
+      return null;
+    } finally {
+      const endMs = clock.now();
+      this.#hashing = { endMs, tookMs: endMs - startMs };
+    }
+  }
 }

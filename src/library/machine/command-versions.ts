@@ -99,7 +99,7 @@ export class CommandVersions {
     for (const entry of entries) {
       scanned.index = entry.index;
       if (entry.kind !== 'command' || entry.command.kind !== 'command') continue;
-      scanned.registry = withCommand(scanned.registry, entry.command.command, entry.index);
+      scanned.registry = withCommand(scanned.registry, entry.command.command);
     }
     return scanned.registry;
   }

@@ -1,6 +1,6 @@
 /**
- * A node's background tasks for its state machine. The node reports its machine version, and its results and state hash
- * for the latest comparisons. The leader also starts comparisons. Each task is retried until it appears in the log.
+ * A node's background tasks for its state machine. The node reports its machine version, and its results and state for the
+ * latest checkpoints. The leader also opens checkpoints. Each task is retried until it appears in the log.
  */
 
 import type { ClusterReplica } from '../../cluster/replica/cluster-replica.ts';
@@ -31,8 +31,8 @@ export interface MaintenanceOptions<Query> {
   readonly machine: RegistryMachine<Query>;
   /** The version of this node's machine; 0 for none. */
   readonly version: number;
-  readonly checks: MachineChecks;
-  readonly snapshots: Pick<SnapshotGate, 'isOpen' | 'successorIn'>;
+  readonly checks: MachineChecks | null;
+  readonly snapshots: Pick<SnapshotGate, 'postpone' | 'isPostponedDue' | 'successorIn'>;
   readonly clock: Clock;
 }
 
@@ -46,17 +46,12 @@ export class Maintenance<Query> {
    * while that command is in flight.
    */
   #lastSubmittedIndex = 0;
-  #comparedAtMs: number;
-  #comparedResultsAtMs: number;
   #graceEndMs: number | null = null;
   /** Whether this node has requested a snapshot of a state that began as its machine's own initial state. */
   #hasEarlySnapshot = false;
-  #isSnapshotWanted = false;
 
   constructor(options: MaintenanceOptions<Query>) {
     this.#options = options;
-    this.#comparedAtMs = options.clock.now();
-    this.#comparedResultsAtMs = this.#comparedAtMs;
   }
 
   /** Starts the tasks once the replica is running. Does nothing if the node has already been stopped. */
@@ -121,12 +116,9 @@ export class Maintenance<Query> {
     // The other nodes have since recorded an initial state, which replaces the one in the snapshot.
     if (this.#hasEarlySnapshot && !machine.dependsOnProgram) {
       this.#hasEarlySnapshot = false;
-      this.#isSnapshotWanted = true;
+      snapshots.postpone();
     }
-    if (this.#isSnapshotWanted && snapshots.isOpen) {
-      this.#isSnapshotWanted = false;
-      replica.snapshotSoon();
-    }
+    if (snapshots.isPostponedDue) replica.snapshotSoon();
     const status = replica.status();
     const { leader, membership, appliedIndex } = status;
     const successor = snapshots.successorIn(status);
@@ -142,34 +134,21 @@ export class Maintenance<Query> {
   }
 
   #onCaughtUp(replica: AnyReplica<Query>): void {
-    const { machine, checks, clock } = this.#options;
+    const { machine, checks, snapshots, clock } = this.#options;
     this.#graceEndMs = clock.now() + graceTimeouts * replica.responseTimeoutMs();
     // A snapshot keeps a later program from replaying the log from another initial state. It would also make a wrong
     // replay permanent, so the state must not contradict the hashes in the log.
-    const logged = [...(machine.registry.comparison?.states.values() ?? [])];
-    const isPlausible =
-      logged.length === 0 || logged.some(({ hash }) => hash === checks.states.localHash?.hash);
-    this.#hasEarlySnapshot = machine.dependsOnProgram && isPlausible;
-    this.#isSnapshotWanted = this.#hasEarlySnapshot;
+    this.#hasEarlySnapshot = machine.dependsOnProgram && checks?.matchesLog !== false;
+    if (this.#hasEarlySnapshot) snapshots.postpone();
   }
 
   /** Returns the next internal command that this node must submit, or null. */
   #nextInternalCommand(leader: string, voters: readonly string[]): InternalCommand | null {
-    const { id, machine, version, checks, clock } = this.#options;
-    const { comparison } = machine.registry;
+    const { id, machine, version, checks } = this.#options;
     if (this.#mustReportVersion()) {
       return { kind: 'version', node: id, version, initialState: machine.missingInitialState };
     }
-    const { results, states } = checks;
-    const report = results?.missingReport ?? (comparison && states.missingReport(comparison));
-    if (report !== null || leader !== id) return report;
-    const nowMs = clock.now();
-    if (nowMs - this.#comparedResultsAtMs >= intervalMs && results?.isDue(voters)) {
-      this.#comparedResultsAtMs = nowMs;
-      return { kind: 'compareResults', voters };
-    }
-    if (!states.isDueAfter(nowMs - this.#comparedAtMs)) return null;
-    this.#comparedAtMs = nowMs;
-    return { kind: 'compare', voters };
+    const kind = leader === id ? checks?.dueCheckpoint : null;
+    return checks?.missingReport ?? (kind ? { kind, voters } : null);
   }
 }

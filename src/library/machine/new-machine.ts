@@ -4,7 +4,7 @@ import { isAsyncFunction } from 'node:util/types';
 import { closestName, describeValue, memberNames } from '../../common/options.ts';
 import { EncodedSnapshots } from '../../machine/encoded-snapshots.ts';
 import type { StateMachine } from '../../machine/machine.ts';
-import { fingerprintOfSnapshot } from '../divergence/fingerprint.ts';
+import { summaryOf } from '../divergence/fingerprint.ts';
 import type { NodeFormats } from '../formats.ts';
 
 /** The state machine instances that have been given to a node. They hold state, so no other node may use them. */
@@ -42,7 +42,7 @@ export function newMachine<Command, Query, Result, Snapshot>(
   }
   const first = formats.snapshot.encode(machine.snapshot());
   const fingerprint = (bytes: Uint8Array): string =>
-    String(fingerprintOfSnapshot(formats.snapshot.decode(Buffer.from(bytes))));
+    String(summaryOf(formats.snapshot.decode(Buffer.from(bytes)))?.fingerprint);
   // Equal states may have different bytes, for example in an encrypted format.
   const matchesInitialState = (bytes: Uint8Array): boolean =>
     isSame(first, bytes) || fingerprint(first) === fingerprint(bytes);

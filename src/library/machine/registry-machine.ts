@@ -21,12 +21,7 @@ import {
   parseInternalCommand,
 } from './internal-commands.ts';
 import { internalCommandIn, type LoggedCommand, type LoggedResult } from './logged-command.ts';
-import {
-  emptyRegistry,
-  type MachineRegistry,
-  withCommand,
-  withInternalCommand,
-} from './machine-registry.ts';
+import { emptyRegistry, type MachineRegistry, withCommand } from './machine-registry.ts';
 import {
   decodeRegistry,
   encodeRegistry,
@@ -42,7 +37,8 @@ export interface RegistryMachineOptions<Query> {
   /** The version of the machine; 0 for none. */
   readonly version: number;
   readonly initialState: InitialState;
-  readonly checks: MachineChecks;
+  /** Null with `compareStates: false`. */
+  readonly checks: MachineChecks | null;
   /** The node's incarnation number. The replay ends when this incarnation opens a session. */
   readonly incarnation?: number;
   /** Called after an internal command is applied, because this node may have to respond to it. */
@@ -63,6 +59,8 @@ export class RegistryMachine<Query>
   /** The machine version of the latest snapshot. The owner sets it when it has taken one. */
   snapshotVersion = 0;
   #isReplayOver = false;
+  /** The index of the last command in the log at startup. */
+  #lastStoredIndex = 0;
   /** Stays true if `apply` has thrown. */
   isApplying = false;
   readonly #initialRecords = new Map<string, InitialRecord>();
@@ -127,7 +125,8 @@ export class RegistryMachine<Query>
     for (const entry of entries) {
       if (entry.kind === 'command') this.#checkVersion(versionIn(entry.command), 'commands');
     }
-    this.#options.checks.states.recordStoredEntries(entries);
+    this.#lastStoredIndex = entries.findLast(({ kind }) => kind === 'command')?.index ?? 0;
+    this.#options.checks?.recordStoredEntries(entries);
   }
 
   /**
@@ -158,12 +157,14 @@ export class RegistryMachine<Query>
       this.#initialize(this.#initialRecords.get(id) ?? [...this.#initialRecords.values()][0]);
     }
     const result = machine.apply(command);
-    if (internal !== null) this.#applyInternal(internal, index);
-    else if (command.kind === 'command') {
-      this.#registry = withCommand(this.#registry, command.command, index);
-      if (result.kind === 'applied') checks.recordResult(result.result, index);
-    } else if (!this.#registry.isNew) checks.states.onNodeRestart();
+    if (command.kind === 'command') {
+      this.#registry = withCommand(this.#registry, command.command);
+      if (internal !== null) this.#applyInternal(internal, index);
+      else if (result.kind === 'applied') checks?.recordResult(result.result, index);
+    } else if (checks && !this.#registry.isNew) checks.states.mayHaveChanged = true;
     this.isApplying = false;
+    // A node with a wrong state first applies its whole stored log, so that its backup has all those commands.
+    if (checks?.wrongState && index >= this.#lastStoredIndex) this.endReplay();
     if (
       command.kind === 'openSession' &&
       command.owner.node === id &&
@@ -173,6 +174,11 @@ export class RegistryMachine<Query>
     return result;
   }
 
+  /** Whether the command that was applied last was in the log at startup. */
+  get isReplaying(): boolean {
+    return this.appliedIndex <= this.#lastStoredIndex;
+  }
+
   /** Whether the machine has applied and checked everything that was committed before the node started. */
   get isReplayOver(): boolean {
     return this.#isReplayOver;
@@ -180,11 +186,13 @@ export class RegistryMachine<Query>
 
   /** @throws Error if the replayed state is not, or may not be, the one that the cluster had */
   endReplay(): void {
-    if (this.#isReplayOver) return;
     const { initialState, checks } = this.#options;
-    if (!this.#hasStoredOrigin && !checks.states.hasMatchedLog) initialState.requireRecord();
-    checks.verifyRestore();
-    this.#isReplayOver = true;
+    if (!this.#isReplayOver) {
+      if (!this.#hasStoredOrigin && !checks?.matchesLog) initialState.requireRecord();
+      checks?.verifyRestore();
+      this.#isReplayOver = true;
+    }
+    checks?.stopIfWrong();
   }
 
   /** @throws Error see `endReplay` */
@@ -199,8 +207,8 @@ export class RegistryMachine<Query>
 
   snapshotParts(): OpenParts {
     const { version, machine, checks } = this.#options;
-    const header = encodeRegistry({ version, registry: this.#registry, checks: checks.save() });
-    return snapshotPartsAfter(header, machine);
+    const saved = { version, registry: this.#registry, checks: checks?.save() ?? {} };
+    return snapshotPartsAfter(encodeRegistry(saved), machine);
   }
 
   /** @throws Error when a newer machine version has written the snapshot */
@@ -232,37 +240,19 @@ export class RegistryMachine<Query>
     this.snapshotVersion = version;
     this.#isInitialized = true;
     this.#hasStoredOrigin = true;
-    checks.restore(saved, bytes);
-    if (this.#isReplayOver) checks.verifyRestore();
+    checks?.restore(saved, bytes);
+    if (!this.#isReplayOver) return;
+    checks?.verifyRestore();
+    checks?.stopIfWrong();
   }
 
   #applyInternal(internal: InternalCommand, index: number): void {
     const { initialState, checks, onInternalCommand } = this.#options;
-    const { states, results } = checks;
-    const before = this.#registry.comparison;
-    this.#registry = withInternalCommand(this.#registry, internal, index);
-    const { comparison } = this.#registry;
-    switch (internal.kind) {
-      case 'version':
-        if (internal.initialState === null || !this.#isUninitialized) break;
-        this.#initialRecords.set(internal.node, {
-          state: internal.initialState,
-          version: internal.version,
-        });
-        this.#initialize(initialState.majorityOf([...this.#initialRecords.values()]));
-        break;
-      case 'compare':
-        if (before !== null) states.evaluate(before, index, true);
-        states.begin(index, before);
-        break;
-      case 'state':
-        if (comparison !== null) states.evaluate(comparison, index, false);
-        break;
-      case 'compareResults':
-        results?.endWindow(index, internal.voters);
-        break;
-      case 'results':
-        results?.addReport(internal, states.isReplayed(index));
+    if (internal.kind !== 'version') checks?.apply(internal, index, this.isReplaying);
+    else if (internal.initialState !== null && this.#isUninitialized) {
+      const { node, initialState: state, version } = internal;
+      this.#initialRecords.set(node, { state, version });
+      this.#initialize(initialState.majorityOf([...this.#initialRecords.values()]));
     }
     onInternalCommand?.();
   }

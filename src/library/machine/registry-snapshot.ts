@@ -19,10 +19,15 @@ export interface RegistrySnapshot {
 
 /** Encodes the prefix that precedes the machine's own snapshot. */
 export function encodeRegistry({ version, registry, checks }: RegistrySnapshot): Uint8Array {
-  const { versions, usedVersion, isNew, comparison } = registry;
-  const compared = comparison && { ...comparison, states: [...comparison.states] };
-  const fields = { version, versions: [...versions], usedVersion, isNew, comparison: compared };
-  const text = Buffer.from(JSON.stringify({ ...fields, checks }));
+  // A node that runs 0.8.0 requires `comparison`.
+  const fields = {
+    version,
+    ...registry,
+    versions: [...registry.versions],
+    comparison: null,
+    checks,
+  };
+  const text = Buffer.from(JSON.stringify(fields));
   const length = Buffer.alloc(4);
   length.writeUInt32BE(text.length);
   return Buffer.concat([magic, length, text]);
@@ -53,15 +58,8 @@ export function decodeRegistry(
     versions,
     usedVersion,
     isNew = false,
-    comparison,
     checks = {},
   } = JSON.parse(bytes.subarray(start, end).toString());
-  const compared = comparison && { ...comparison, states: new Map(comparison.states) };
-  const registry = {
-    versions: new Map<string, number>(versions),
-    usedVersion,
-    isNew,
-    comparison: compared,
-  };
+  const registry = { versions: new Map<string, number>(versions), usedVersion, isNew };
   return { version, registry, checks, machine: data.subarray(end) };
 }

@@ -1,14 +1,14 @@
 /**
  * Decides when a node may take or accept a snapshot. A snapshot replaces the log, so it cannot be undone.
  *
- * A node takes none while its state may be wrong, or while it runs a newer machine version than the cluster: the other
- * members could not read that snapshot, and the node could not be rolled back. But the log is held in memory, so it takes
- * one when the log reaches its size limit. It then leaves leadership to older members, which drop such a snapshot.
+ * A node takes none while its state may be wrong. Nor does it while it runs a newer machine version than the cluster: the
+ * other members could not read that snapshot, and the node could not be rolled back. But the log is held in memory, so it
+ * takes one when the log is full. It then leaves leadership to older members, which drop such a snapshot.
  */
 
 import type { NodeId, RaftStatus } from '../../raft/index.ts';
 import type { PeerMessage } from '../../replica/index.ts';
-import type { Verdict } from '../divergence/verdict.ts';
+import type { MachineChecks } from '../divergence/machine-checks.ts';
 import type { Warnings } from '../warnings.ts';
 import type { RegistryMachine } from './registry-machine.ts';
 import { decodeRegistry, hasCompleteRegistry } from './registry-snapshot.ts';
@@ -18,23 +18,45 @@ export interface SnapshotGateOptions {
   readonly version: number;
   /** The lowest version that any member runs, as far as this node knows. */
   readonly clusterVersion: () => number;
-  readonly machine: Pick<RegistryMachine<never>, 'registry' | 'snapshotVersion' | 'isReplayOver'>;
-  readonly verdict: Verdict;
+  readonly machine: Pick<
+    RegistryMachine<never>,
+    'registry' | 'snapshotVersion' | 'isReplaying' | 'isReplayOver'
+  >;
+  readonly checks: MachineChecks | null;
+  /** Whether the log must not grow any further. */
+  readonly isLogFull: () => boolean;
   readonly warnings: Warnings;
 }
 
 export class SnapshotGate {
   readonly #options: SnapshotGateOptions;
+  #isPostponed = false;
 
   constructor(options: SnapshotGateOptions) {
     this.#options = options;
   }
 
-  /** Whether the node may take a snapshot although its log is not full. */
-  get isOpen(): boolean {
-    const { version, clusterVersion, machine, verdict } = this.#options;
-    if (!machine.isReplayOver || verdict.objection !== null) return false;
-    return version <= Math.max(clusterVersion(), machine.snapshotVersion);
+  /** Called when a snapshot is due. Returns whether to take it now, and otherwise postpones it. */
+  allowsSnapshot(): boolean {
+    this.#isPostponed = !this.#isOpen;
+    return !this.#isPostponed;
+  }
+
+  /** Asks for a snapshot as soon as one is allowed. */
+  postpone(): void {
+    this.#isPostponed = true;
+  }
+
+  get isPostponedDue(): boolean {
+    return this.#isPostponed && this.#isOpen;
+  }
+
+  get #isOpen(): boolean {
+    const { version, clusterVersion, machine, checks, isLogFull } = this.#options;
+    // A stored log is in memory already, so a snapshot during its replay would save nothing.
+    if (checks?.objection || (machine.isReplaying && !machine.isReplayOver)) return false;
+    const isReadable = version <= Math.max(clusterVersion(), machine.snapshotVersion);
+    return (machine.isReplayOver && isReadable) || isLogFull();
   }
 
   /** Whether some member cannot read this node's snapshot. */

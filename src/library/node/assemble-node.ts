@@ -12,7 +12,7 @@ import type { Host } from '../host.ts';
 import { createInstruments } from '../instruments.ts';
 import { InitialState } from '../machine/initial-state.ts';
 import { newMachine } from '../machine/new-machine.ts';
-import { TextMachine } from '../machine/text-machine.ts';
+import { type AnyTextMachine, TextMachine } from '../machine/text-machine.ts';
 import {
   type CommonOptions,
   clusterOf,
@@ -59,7 +59,10 @@ export async function startNodeOn<Command, Query, Result, Snapshot>(
     hasVersion: machineVersion > 0,
     restoreCheck,
     onApplied: observer.onCommand
-      ? (command, result) => events.onCommand(command, result, appliedIndexOf(supervisor))
+      ? (command, result) => {
+          if (supervisor.incarnation?.checks?.wrongState) return;
+          events.onCommand(command, result, supervisor.appliedIndex);
+        }
       : null,
   });
   const reports = new CorruptionReporter(path ?? '', (event) => observer.onDamage?.(event));
@@ -103,7 +106,7 @@ export async function startNodeOn<Command, Query, Result, Snapshot>(
       return supervisor.replica.replica?.isStalled ?? false;
     },
   });
-  admin = createAdminServices(host, options, supervisor, clock, seed);
+  admin = createAdminServices(host, options, machine, supervisor, clock, seed);
   return new RaftNode<Command, Query, Result>(id, {
     ...admin,
     lifecycle: supervisor,
@@ -138,6 +141,7 @@ interface AdminServices<Query> {
 function createAdminServices<Query>(
   host: Host,
   options: CommonOptions,
+  machine: AnyTextMachine<Query>,
   supervisor: NodeSupervisor<Query>,
   clock: Clock,
   seed: number,
@@ -163,13 +167,10 @@ function createAdminServices<Query>(
     backups: new Backups({
       host,
       operations: supervisor.operations,
+      lastState: () => (supervisor.hasLastState ? machine : null),
       machineVersion,
       cluster: clusterOf(options),
-      appliedIndex: () => appliedIndexOf(supervisor),
+      appliedIndex: () => supervisor.appliedIndex,
     }),
   };
 }
-
-/** The index of the command that was applied last, or is being applied. */
-const appliedIndexOf = <Query>(supervisor: NodeSupervisor<Query>): number =>
-  supervisor.incarnation?.registry.appliedIndex ?? 0;

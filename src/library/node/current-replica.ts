@@ -25,7 +25,7 @@ export interface CurrentReplicaOptions {
   readonly clock: Clock;
   /** The status of a node that has had no replica yet. */
   readonly initialStatus: RaftStatus;
-  /** Whether the state is wrong or disputed. Operations then wait until the node stops, or `wake` is called. */
+  /** Whether the checks object to the state. Operations then wait until the node stops, or `wake` is called. */
   readonly hasDiverged: () => boolean;
 }
 

@@ -78,7 +78,7 @@ export interface IncarnationOptions<Query> extends SharedNodeParts<Query> {
   readonly onHalted: (reason: string, cause?: unknown) => void;
   readonly onApproval: (approval: RepairApproval) => void;
   readonly onBackupObsolete: () => void;
-  /** Called when a majority has confirmed this node's disputed results. */
+  /** Called when the checks no longer object to this node's state. */
   readonly onResolved: () => void;
   readonly onPeerChecked: (peer: string, foreign: ForeignPeer | null) => void;
   /** Called each time that the file monitor has polled the health of the node's files. */
@@ -87,7 +87,8 @@ export interface IncarnationOptions<Query> extends SharedNodeParts<Query> {
 
 export class Incarnation<Query> {
   readonly registry: RegistryMachine<Query>;
-  readonly checks: MachineChecks;
+  /** Null with `compareStates: false`. */
+  readonly checks: MachineChecks | null;
   readonly maintenance: Maintenance<Query>;
   readonly versions: CommandVersions;
   /** `guard` and `monitor` are null for a node without a directory. */
@@ -104,23 +105,26 @@ export class Incarnation<Query> {
 
   constructor(options: IncarnationOptions<Query>) {
     const { host, node, seed, initialState, warnings, directory, instruments, clock } = options;
-    const { id, machineVersion: version = 0, compareStates = true, observer } = node;
+    const { id, machineVersion: version = 0, observer } = node;
     this.#options = options;
     this.stopped = new Promise((resolve) => {
       this.#onStopped = resolve;
     });
     const machine = withSessions(options.machine);
-    const checks = new MachineChecks({
-      ...options,
-      id,
-      machine,
-      version,
-      compareStates,
-      onDiverged(divergence) {
-        instruments.onDiverged();
-        observer?.onDiverged?.(divergence);
-      },
-    });
+    const { restoreCheck } = options;
+    const checks =
+      restoreCheck &&
+      new MachineChecks({
+        ...options,
+        id,
+        machine,
+        version,
+        restoreCheck,
+        onDiverged(divergence) {
+          instruments.onDiverged();
+          observer?.onDiverged?.(divergence);
+        },
+      });
     const onInternalCommand = (): void => this.maintenance.checkSoon();
     this.checks = checks;
     this.registry = new RegistryMachine({
@@ -136,7 +140,8 @@ export class Incarnation<Query> {
       version,
       clusterVersion: () => this.versions.current,
       machine: this.registry,
-      verdict: checks.verdict,
+      checks,
+      isLogFull: () => this.#core !== null && isLogFull(this.#core, host),
       warnings,
     });
     this.#snapshots = snapshots;
@@ -250,22 +255,20 @@ export class Incarnation<Query> {
       beforeSend: (text: Text) => (isInternalCommand(text) ? text : versions.beforeSend(text)),
       beforeAppend(text: Text) {
         if (isInternalCommand(text)) return text;
-        return checks.verdict.objection === null ? versions.beforeAppend(text) : null;
+        return checks?.objection ? null : versions.beforeAppend(text);
       },
       admits: (message: PeerMessage<unknown, unknown>) =>
         snapshots.admits(message) && !(this.#core && isCampaignWithBackup(message, this.#core)),
       beforeApply: (index: number) => {
-        this.registry.appliedIndex = index;
         // A received snapshot may have covered the entry that ends the replay.
         if (this.maintenance.hasCaughtUp) this.registry.endReplay();
+        this.registry.appliedIndex = index;
       },
-      mayLead: () => checks.verdict.objection === null && !snapshots.isAheadOfCluster,
-      wantsSnapshot: () =>
-        snapshots.isOpen ||
-        (this.#core !== null && isLogFull(this.#core, host.minSnapshotInterval)),
+      mayLead: () => !checks?.objection && !snapshots.isAheadOfCluster,
+      wantsSnapshot: () => snapshots.allowsSnapshot(),
       onSnapshotError: (error: unknown) => {
         if (this.#core === null) throw error;
-        reportSnapshotFailure(error, this.#core, host.minSnapshotInterval, warnings);
+        reportSnapshotFailure(error, this.#core, host, warnings);
       },
     };
   }
@@ -278,7 +281,7 @@ export class Incarnation<Query> {
       onRoleChange: () => this.maintenance.checkSoon(),
       onSnapshotTaken: (bytes) => {
         reportSnapshotTaken(bytes, this.#options.formats.snapshot, this.#options.warnings);
-        this.checks.states.hasher.recordSize(bytes);
+        if (this.checks) this.checks.states.stateBytes = bytes;
         this.registry.snapshotVersion = this.#options.node.machineVersion ?? 0;
       },
       onSnapshotRestored: this.#options.onSnapshotRestored,

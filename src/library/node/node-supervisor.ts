@@ -144,9 +144,19 @@ export class NodeSupervisor<Query> {
     );
   }
 
-  /** Why this node's state is wrong or disputed; null if it is neither. */
+  /** Why the checks object to this node's state; null if they do not. */
   get wrongState(): string | null {
-    return this.incarnation?.checks.verdict.objection ?? null;
+    return this.incarnation?.checks?.objection ?? null;
+  }
+
+  /**
+   * Whether the node has stopped after a failure of its machine or of another node's, with a state that a backup may
+   * save. The cluster may have no quorum any more, and with the storage `'memory'`, no other copy.
+   */
+  get hasLastState(): boolean {
+    const { registry, checks } = this.incarnation ?? {};
+    if (!this.ending.hasBegun || !registry?.isReplayOver) return false;
+    return registry.isApplying || checks?.hasFoundDivergence === true;
   }
 
   /** The library's additional readiness checks. Each value is the reason for failure, or null if the check passes. */
@@ -188,6 +198,11 @@ export class NodeSupervisor<Query> {
       });
       void this.ending.ended.then(() => end(false));
     });
+  }
+
+  /** The index of the command that was applied last, or is being applied. */
+  get appliedIndex(): number {
+    return this.incarnation?.registry.appliedIndex ?? 0;
   }
 
   /** See `RaftNode.commandVersion`. */
@@ -286,11 +301,17 @@ export class NodeSupervisor<Query> {
     return rest;
   }
 
-  #onHalted({ monitor, registry }: Incarnation<Query>, reason: string, cause: unknown): void {
+  #onHalted(
+    { monitor, registry, checks }: Incarnation<Query>,
+    reason: string,
+    cause: unknown,
+  ): void {
     const { node, directory, reports, initialState } = this.#options;
     if (this.#nextStep !== null) return;
     const isReplaying = node.storage !== 'memory' && this.replica.replica?.hasCaughtUp !== true;
-    if (isReplaying && registry.isApplying && initialState.retriesWithoutRecord(reason))
+    // A log that has checkpoints of results was always replayed from its recorded initial state.
+    const hasFailed = registry.isApplying || (checks?.wrongState && !checks.results.checkpoint);
+    if (isReplaying && hasFailed && initialState.retriesWithoutRecord(reason))
       return this.#retire({ kind: 'start' });
     if (!directory || !monitor || !this.replica.replica) return this.#halt(reason);
     const { corruptionStatus } = monitor;

@@ -18,6 +18,7 @@ export class Cluster implements ClusterConfig {
   version: number;
   /** The build of the program, which increases with each completed deployment. */
   build: number;
+  firstRandomId: number = Number.POSITIVE_INFINITY;
 
   constructor(
     world: World,

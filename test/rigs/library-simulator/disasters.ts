@@ -6,11 +6,11 @@ import type { Volume } from '../store-simulator/volume.ts';
 import { Cluster } from './cluster.ts';
 import { dataDirectory, type Server } from './server.ts';
 
-const backupFolder = resolve('/backups');
+export const backupFolder: string = resolve('/backups');
 
 type Files = ReadonlyMap<string, Uint8Array>;
 
-function filesIn(volume: Volume, folder: string): Files {
+export function filesIn(volume: Volume, folder: string): Files {
   const { files } = volume.folder(folder);
   return new Map([...files].map(([name, file]) => [name, file.read(0, file.length)]));
 }
@@ -56,7 +56,7 @@ export async function loseQuorum(old: Cluster): Promise<Cluster> {
  *
  * @param minCount the number of commands that the files must contain
  */
-async function startSuccessor(
+export async function startSuccessor(
   old: Cluster,
   backup: string,
   files: Files,

@@ -16,7 +16,7 @@ const timeOfDayRate = 100_000;
 
 /** @param isAlive false when the process has crashed. Its disk operations then never complete */
 export function simulatedHost(
-  { clock, rng }: World,
+  { clock, rng, plan }: World,
   volume: Volume,
   isAlive: () => boolean,
   warn: Host['warn'],
@@ -26,6 +26,7 @@ export function simulatedHost(
   return {
     warn,
     minSnapshotInterval,
+    heap: () => ({ usedBytes: 0, maxBytes: plan.heapBytes }),
     createId: () => rng.bytes(16).toString('hex'),
     timeOfDayMs: () => timeOfDayRate * clock.now(),
     disk: (path) => Object.assign(mountDisk(volume.folder(path), isAlive), { path }),

@@ -65,6 +65,8 @@ export interface MachineOptions extends Pick<Plan, 'format' | 'reorders' | 'star
   readonly holder: StateHolder;
   /** Simulates a deployed bug fix: if true, `snapshot` ignores `state.defect`. */
   readonly isFixed: boolean;
+  /** What a command adds to the checksum beside its ID. It is 0 unless the machine is nondeterministic. */
+  readonly noiseOf: (id: number) => number;
   readonly onApply: (id: number, version: number, before: State) => void;
 }
 
@@ -87,7 +89,7 @@ export class Registers implements StateMachine<Command, string, Result, unknown>
     if (command.kind === 'write') state.registers[command.key] = command.value;
     else state.defect = command.defect;
     state.count++;
-    state.checksum += command.id;
+    state.checksum += command.id + this.#options.noiseOf(command.id);
     state.lastId = command.id;
     state.lastVersion = version;
     return this.query('');

@@ -2,7 +2,7 @@
 
 import type { Rng } from '../../../src/lab/model/rng.ts';
 
-/** The steps that a run can take. Each names a function in operations.ts, upgrades.ts, membership.ts, disasters.ts or bugs.ts. */
+/** The steps that a run can take. Each names a function that run.ts imports. */
 export const stepNames = [
   'crash',
   'restart',
@@ -25,6 +25,7 @@ export const stepNames = [
   'wipeLearner',
   'removeRejoining',
   'wipeFounder',
+  'nondeterminism',
 ] as const;
 
 export type StepName = (typeof stepNames)[number];
@@ -51,8 +52,12 @@ export interface Plan {
   /** The mean delay of a packet, and the mean time of a sync. */
   readonly latencyMs: number;
   readonly diskMs: number;
+  /** A small heap has room for failed snapshots, but not for postponed ones. */
+  readonly heapBytes: number;
   readonly steps: readonly StepName[];
 }
+
+export const smallHeapBytes: number = 200 * 2 ** 20;
 
 export function drawPlan(rng: Rng): Plan {
   return {
@@ -69,5 +74,6 @@ export function drawPlan(rng: Rng): Plan {
     steps: rng.times(4, () => rng.pick(stepNames)),
     grows: rng.chance(0.3),
     rejoinAs: rng.pick(['voter', 'voter', 'learner']),
+    heapBytes: rng.pick([2 ** 32, 2 ** 32, 2 ** 32, smallHeapBytes]),
   };
 }

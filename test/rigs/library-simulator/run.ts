@@ -7,8 +7,9 @@ import { startNodeOn } from '../../../src/library/node/assemble-node.ts';
 import * as bugs from './bugs.ts';
 import { Clients } from './clients.ts';
 import { Cluster } from './cluster.ts';
-import * as disasters from './disasters.ts';
+import { loseQuorum, restore } from './disasters.ts';
 import * as membership from './membership.ts';
+import { nondeterminism } from './nondeterminism.ts';
 import * as operations from './operations.ts';
 import { drawPlan, type Plan } from './plan.ts';
 import * as upgrades from './upgrades.ts';
@@ -22,7 +23,15 @@ export interface LibraryResult {
   readonly acknowledged: number;
 }
 
-const steps = { ...operations, ...upgrades, ...membership, ...disasters, ...bugs };
+const steps = {
+  ...operations,
+  ...upgrades,
+  ...membership,
+  ...bugs,
+  restore,
+  loseQuorum,
+  nondeterminism,
+};
 
 /** The time between two requests, in milliseconds. */
 const requestIntervalMs = 70;

@@ -32,6 +32,8 @@ export interface ClusterConfig {
   /** The build of the program that a new server runs. */
   readonly build: number;
   readonly addresses: ReadonlyMap<string, string>;
+  /** From the command with this ID on, `apply` uses random numbers. */
+  readonly firstRandomId: number;
   /** Called when `startNode` has resolved. */
   onStarted(node: SimulatedNode): void;
 }
@@ -65,6 +67,8 @@ export class Server {
   getsRequests = true;
   /** Matches the errors with which the node is currently allowed to stop. Null if no failure is expected. */
   expectedFailure: RegExp | null = null;
+  /** Runs after the node has stopped, before its process exits. */
+  beforeExit: (node: SimulatedNode) => Promise<void> = async () => {};
   readonly #cluster: ClusterConfig;
   /** State that survives restarts, as if the application saved it to a file. Used when `plan.keepsState` is set. */
   readonly #file: StateHolder;
@@ -163,7 +167,9 @@ export class Server {
       );
     };
     node.ready.then(onReady, () => {});
-    return node.stopped;
+    const reason = await node.stopped;
+    await this.beforeExit(node);
+    return reason;
   }
 
   #optionsOf({
@@ -196,6 +202,7 @@ export class Server {
           ...plan,
           build,
           isFixed,
+          noiseOf: (command) => (command < this.#cluster.firstRandomId ? 0 : rng.below(2 ** 30)),
           // The first state machine instance holds the live state. The library creates further instances for its
           // checks.
           holder: instances++ === 0 || plan.keepsState ? holder : initialState(build),

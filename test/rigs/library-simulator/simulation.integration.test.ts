@@ -84,6 +84,19 @@ const brokenNodes: readonly [Rule, string, Partial<Plan>, typeof startNodeOn][] 
     (host, options) => startNodeOn(host, { ...options, compareStates: false }),
   ],
   [
+    'wrong',
+    'serves although apply is nondeterministic',
+    { steps: ['nondeterminism'] },
+    (host, options) => startNodeOn(host, { ...options, compareStates: false }),
+  ],
+  [
+    'wayOut',
+    'writes no backup after it has stopped',
+    { steps: ['nondeterminism'] },
+    async (...args) =>
+      Object.assign(await startNodeOn(...args), { backup: () => Promise.reject() }),
+  ],
+  [
     'recovery',
     "ignores the surviving node's data after quorum loss",
     { steps: ['loseQuorum'] },

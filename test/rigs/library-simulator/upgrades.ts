@@ -4,6 +4,7 @@ import { logLimitOf } from '../../../src/library/node/snapshot-failures.ts';
 import type { Cluster } from './cluster.ts';
 import { minSnapshotInterval } from './host.ts';
 import { stop } from './operations.ts';
+import { smallHeapBytes } from './plan.ts';
 import { dataDirectory, type Server } from './server.ts';
 
 /** Restarts servers with the next machine version, or rolls them back. Each version has another initial state. */
@@ -13,11 +14,11 @@ class Deployment {
   readonly #fullIndex: number;
 
   constructor(cluster: Cluster) {
-    const { snapshotEntries } = cluster.world.plan;
+    const { snapshotEntries, heapBytes } = cluster.world.plan;
     const { maxEntries } = logLimitOf({ snapshotEntries, snapshotBytes: 0 }, minSnapshotInterval);
     const snapshots = cluster.servers.map(({ node }) => node?.status().snapshotIndex ?? 0);
     this.#cluster = cluster;
-    this.#fullIndex = Math.min(...snapshots) + maxEntries;
+    this.#fullIndex = heapBytes === smallHeapBytes ? 0 : Math.min(...snapshots) + maxEntries;
   }
 
   get lastIndex(): number {

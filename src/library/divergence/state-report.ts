@@ -1,0 +1,97 @@
+/**
+ * A node's report on its snapshot at a checkpoint.
+ *
+ * Correct nodes may have different snapshots, such as with a local time that is only displayed. So different values are
+ * evidence only if a majority agrees on the reference, and something shows that the program should reproduce it.
+ */
+
+import { createHash } from 'node:crypto';
+import { withoutIdentitySuffix } from '../../machine/object-identity.ts';
+import type { Format } from '../formats.ts';
+import type { Evidence } from './checkpoint.ts';
+import { contradict, type Digest, isExtendedBy } from './digest.ts';
+import { type Fingerprint, summaryOf } from './fingerprint.ts';
+
+/** The field names are stored in logs and snapshots. */
+export interface StateReport {
+  /** The version of the node's machine; 0 for none. Only states of one version are comparable. */
+  readonly version: number;
+  /** The hash of the encoded sessions and snapshot. */
+  readonly hash: string;
+  /** Null if the snapshot has no readable values. */
+  readonly state: Fingerprint | null;
+  /** The same values by property. Also null in the logs of 0.8.0 and earlier. */
+  readonly digest: Digest | null;
+  /** The number of properties in all command results since the previous checkpoint of the states; null if unknown. */
+  readonly resultProperties: number | null;
+  /** Whether the values may differ from those of other nodes without a bug: see `RestoreCheck.mayDiffer`. */
+  readonly isRestored: boolean;
+}
+
+export const stateEvidence: Evidence<StateReport> = {
+  subject: 'snapshot values',
+  agree: (a, b) => a.version === b.version && `${a.state ?? a.hash}` === `${b.state ?? b.hash}`,
+  refutes(reference, report, voterCount) {
+    const exact = reference.filter(({ isRestored }) => !isRestored);
+    if (2 * reference.length <= voterCount || exact.length === 0 || report.isRestored) return false;
+    return exact.every((other) => isRefutedBy(other, report, exact.length === voterCount));
+  },
+  differ: (a, b) => a.version === b.version && a.hash !== b.hash,
+  hashOf: ({ hash }) => hash,
+};
+
+function isRefutedBy(reference: StateReport, report: StateReport, isUnanimous: boolean): boolean {
+  if (reference.version !== report.version || !reference.state || !report.state) return false;
+  if (reference.state[1] === report.state[1]) return false;
+  // `machineVersion` promises that both nodes run the same code.
+  if (report.version > 0) return true;
+  // Otherwise one of them may run a later program, which adds properties.
+  if (!reference.digest || !report.digest)
+    return isUnanimous && reference.state[0] === report.state[0];
+  // That program may have further properties in its results, but must then have all values of the other's state.
+  const added =
+    (report.resultProperties ?? Number.NaN) - (reference.resultProperties ?? Number.NaN);
+  if (added > 0 && !isExtendedBy(reference.digest, report.digest)) return true;
+  if (added < 0 && !isExtendedBy(report.digest, reference.digest)) return true;
+  return isUnanimous && contradict(reference.digest, report.digest);
+}
+
+/** The maximum size of a state that is hashed. Hashing a larger state would block the node for too long. */
+export const maxComparedBytes: number = 4 * 1024 * 1024;
+
+/** Thrown for a state above `maxComparedBytes`. `bytes` is a lower bound on its size. */
+export class StateTooLargeError extends Error {
+  readonly bytes: number;
+
+  constructor(bytes: number) {
+    super('the state is larger than 4 MiB');
+    this.bytes = bytes;
+  }
+}
+
+/** Copies the parts of a snapshot, because their source may reuse its buffer. @throws StateTooLargeError */
+export function comparedParts(source: Iterable<Uint8Array>): Uint8Array[] {
+  const parts: Uint8Array[] = [];
+  let bytes = 0;
+  for (const part of source) {
+    bytes += part.length;
+    if (bytes > maxComparedBytes) throw new StateTooLargeError(bytes);
+    parts.push(Buffer.from(part));
+  }
+  return parts;
+}
+
+/** @param parts the sessions, and then the snapshot of the user's machine */
+export function hashState(
+  parts: readonly Uint8Array[],
+  format: Format<unknown>,
+): Pick<StateReport, 'hash' | 'state' | 'digest'> {
+  const hash = createHash('sha256');
+  for (const part of parts) hash.update(withoutIdentitySuffix(part));
+  const summary = summaryOf(format.decode(Buffer.concat(parts.slice(1))));
+  return {
+    hash: hash.digest('hex').slice(0, 16),
+    state: summary?.fingerprint ?? null,
+    digest: summary?.digest ?? null,
+  };
+}

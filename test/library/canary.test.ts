@@ -10,12 +10,12 @@ const minSnapshotInterval = { snapshotEntries: 20, snapshotBytes: 0 };
 const settings = { snapshotEntries: 10, trailingEntries: 2 };
 
 /** Upgrades c, and makes it the preferred leader. Then stops b, and sends commands. */
-async function withCanary(commands: number): Promise<DurableCluster> {
+async function withCanary(commands: number, more = {}): Promise<DurableCluster> {
   const options = { machine: () => new Sum(), machineVersion: 1, settings };
   const cluster = new DurableCluster(options, { minSnapshotInterval });
   await cluster.start('abc');
   await cluster.command('a', 0);
-  await cluster.start('c', { machineVersion: 2, settings: { ...settings, priority: 1 } });
+  await cluster.start('c', { machineVersion: 2, settings: { ...settings, ...more, priority: 1 } });
   await cluster.clock.advance(3000);
   assert.equal(cluster.node('a').leader, 'c');
   await cluster.node('b').stop();
@@ -53,17 +53,19 @@ test('a canary whose log is full takes a snapshot, and leaves leadership to an o
   assert.equal(await cluster.command('a'), 121);
 });
 
-test('an old node refuses the snapshot of a canary, says why, and catches up from an old leader', async () => {
-  const cluster = await withCanary(120);
-  await cluster.clock.advance(3000);
-  await advanceUntilSettled(cluster.clock, cluster.node('a').stop());
-  await cluster.start('b');
-  await cluster.clock.advance(5000);
-  assert.match(cluster.node('b').explain(), /the snapshot of c has machine version 2/);
-  await cluster.start('a');
-  assert.equal(await cluster.query('b'), 120);
-  assert.doesNotMatch(cluster.node('b').explain(), /machine version 2/);
-});
+for (const maxSnapshotChunkBytes of [64, 65_536]) {
+  test(`an old node refuses the snapshot of a canary in chunks of ${maxSnapshotChunkBytes} bytes, says why, and catches up from an old leader`, async () => {
+    const cluster = await withCanary(120, { maxSnapshotChunkBytes });
+    await cluster.clock.advance(3000);
+    await advanceUntilSettled(cluster.clock, cluster.node('a').stop());
+    await cluster.start('b');
+    await cluster.clock.advance(5000);
+    assert.match(cluster.node('b').explain(), /the snapshot of c has machine version 2/);
+    await cluster.start('a');
+    assert.equal(await cluster.query('b'), 120);
+    assert.doesNotMatch(cluster.node('b').explain(), /machine version 2/);
+  });
+}
 
 test('an upgraded node postpones its snapshot only while half of the heap is free', async () => {
   const heap = { usedBytes: 0, maxBytes: 2 ** 30 };

@@ -11,7 +11,9 @@ import type { PeerMessage } from '../../replica/index.ts';
 import type { MachineChecks } from '../divergence/machine-checks.ts';
 import type { Warnings } from '../warnings.ts';
 import type { RegistryMachine } from './registry-machine.ts';
-import { decodeRegistry, hasCompleteRegistry } from './registry-snapshot.ts';
+import { decodeRegistry, hasCompleteRegistry, type RegistrySnapshot } from './registry-snapshot.ts';
+
+type SnapshotRequest = Extract<PeerMessage<unknown, unknown>, { kind: 'snapshotRequest' }>;
 
 export interface SnapshotGateOptions {
   /** The version of this node's machine; 0 for none. */
@@ -31,6 +33,8 @@ export interface SnapshotGateOptions {
 export class SnapshotGate {
   readonly #options: SnapshotGateOptions;
   #isPostponed = false;
+  /** The snapshot that is being received, and its first bytes, up to the end of its registry. */
+  #incoming = { key: '', prefix: Buffer.alloc(0) };
 
   constructor(options: SnapshotGateOptions) {
     this.#options = options;
@@ -80,11 +84,11 @@ export class SnapshotGate {
     return older?.peer ?? null;
   }
 
-  /** False for the first chunk of a snapshot that is too new for this node, unless the commands are too. */
+  /** False for the chunks of a snapshot that is too new for this node, unless the commands are too. */
   admits(message: PeerMessage<unknown, unknown>): boolean {
     const { version, warnings } = this.#options;
-    if (message.kind !== 'snapshotRequest' || message.offset > 0) return true;
-    const header = hasCompleteRegistry(message.data) ? tryDecode(message.data) : null;
+    if (message.kind !== 'snapshotRequest') return true;
+    const header = this.#headerOf(message);
     if (header === null || header.version <= version || header.registry.usedVersion > version) {
       warnings.clear('RAFTWRIGHT_SNAPSHOT_REFUSED');
       return true;
@@ -96,10 +100,20 @@ export class SnapshotGate {
     );
     return false;
   }
+
+  /** Returns null until the whole registry has arrived. That may take several chunks: a retransmission has one byte. */
+  #headerOf({ from, snapshot, offset, data }: SnapshotRequest): RegistrySnapshot | null {
+    const key = `${from} ${snapshot.index}`;
+    let prefix = key === this.#incoming.key ? this.#incoming.prefix : Buffer.alloc(0);
+    if (!hasCompleteRegistry(prefix) && offset <= prefix.length)
+      prefix = Buffer.concat([prefix, data.subarray(prefix.length - offset)]);
+    this.#incoming = { key, prefix };
+    return hasCompleteRegistry(prefix) ? tryDecode(prefix) : null;
+  }
 }
 
 /** Returns null for a malformed header, which the restore reports. */
-function tryDecode(data: Uint8Array): ReturnType<typeof decodeRegistry> | null {
+function tryDecode(data: Uint8Array): RegistrySnapshot | null {
   try {
     return decodeRegistry(data);
   } catch {

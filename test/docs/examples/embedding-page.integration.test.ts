@@ -60,12 +60,17 @@ test('the programs in docs/library compile with strict options', {
 
 const terminating = blocks.map(({ name = '' }) => name).filter((name) => name !== 'node.ts');
 
+const warnings = new Map([
+  ['recovery.ts', /RAFTWRIGHT_RECOVERED/],
+  ['diverged.ts', /RAFTWRIGHT_STATE_WRONG/],
+]);
+
 for (const name of terminating) {
   test(`${name} from docs/library runs to completion`, { timeout: hangMs }, async () => {
     const { status, stderr } = await run(process.execPath, [
       join(directory, name.replace('.ts', '.js')),
     ]);
-    assert.match(stderr, name === 'recovery.ts' ? /RAFTWRIGHT_RECOVERED/ : /^$/);
+    assert.match(stderr, warnings.get(name) ?? /^$/);
     assert.equal(status, 0);
   });
 }

@@ -5,8 +5,6 @@ import type { Cluster } from './cluster.ts';
 import { backupFolder, filesIn, startSuccessor } from './disasters.ts';
 import type { Server } from './server.ts';
 
-const backup = join(backupFolder, 'last-state');
-
 /** What happens while the nodes find the divergence. Each returns whether it has ended a process. */
 const disturbances: readonly ((cluster: Cluster, server: Server) => boolean)[] = [
   function none() {
@@ -29,6 +27,7 @@ const disturbances: readonly ((cluster: Cluster, server: Server) => boolean)[] =
   },
   function add(cluster, server) {
     cluster.add(`${server.id}*`);
+    for (const added of cluster.servers) added.expectedFailure = server.expectedFailure;
     server.node?.changeMembership(cluster.servers.map(({ id }) => id)).catch(() => {});
     return false;
   },
@@ -39,10 +38,9 @@ export async function nondeterminism(old: Cluster): Promise<Cluster> {
   old.firstRandomId = clients.command({ kind: 'setDefect', defect: null }).id;
   const disturb = world.rng.pick(disturbances);
   world.log(`apply is nondeterministic, with the disturbance ${disturb.name}`);
-  const backups = saveLastStates(old);
+  let saved = saveLastStates(old);
   await world.sleepUpTo(1500);
   const hasEndedProcess = disturb(old, world.rng.pick(servers));
-  saveLastStates(old, backups);
   await untilNoneServes(old);
   world.check(
     'wayOut',
@@ -50,43 +48,45 @@ export async function nondeterminism(old: Cluster): Promise<Cluster> {
     'all nodes have stopped, so storage in memory would be lost',
   );
   if (hasEndedProcess) {
-    for (const server of old.servers) {
-      server.crash();
-      server.volume.remove(backup);
-    }
-    backups.clear();
+    for (const server of old.servers) server.crash();
+    saved = saveLastStates(old);
     await old.launch();
     await untilNoneServes(old);
   }
   for (const { node } of old.servers) void node?.stop();
   await world.until('live', 'all nodes stop', () => old.servers.every(({ process }) => !process));
-  const [source] = [...backups].reduce((a, b) => (b[1] > a[1] ? b : a), [null, 0] as Choice);
+  const [source] = [...saved.indices].reduce((a, b) => (b[1] > a[1] ? b : a), [null, 0] as Choice);
   world.check('wayOut', source !== null, 'no node has written a backup');
   old.version = Math.max(...old.servers.map(({ version }) => version));
   old.servers = servers;
   const files = filesIn((source ?? world.rng.pick(servers)).volume, backupFolder);
   const minCount = Math.max(0, ...old.audit.acknowledged.map(({ count }) => count));
-  const cluster = await startSuccessor(old, backup, files, minCount);
+  const cluster = await startSuccessor(old, saved.path, files, minCount);
   await checkOneState(cluster);
   return cluster;
 }
 
 type Choice = readonly [Server | null, number];
 
-/** Lets each node write a backup when it has stopped. Returns the applied indices of those that did. */
-function saveLastStates(
-  { servers }: Cluster,
-  backups = new Map<Server, number>(),
-): Map<Server, number> {
+interface LastStates {
+  readonly path: string;
+  /** The applied index of each node that has written its backup. */
+  readonly indices: ReadonlyMap<Server, number>;
+}
+
+/** Lets each node write a backup when it has stopped. */
+function saveLastStates({ world, servers }: Cluster): LastStates {
+  const path = join(backupFolder, `at-${Math.round(world.clock.now())}`);
+  const indices = new Map<Server, number>();
   for (const server of servers) {
     server.expectedFailure = /state is wrong/;
     server.beforeExit = (node) =>
-      node.backup(backup).then(
-        () => void backups.set(server, node.status().appliedIndex),
+      node.backup(path).then(
+        () => void indices.set(server, node.status().appliedIndex),
         () => {},
       );
   }
-  return backups;
+  return { path, indices };
 }
 
 /** At most one node can have the reference, so the cluster must soon commit nothing more. */

@@ -8,10 +8,9 @@ import { nextInteger, type Random } from './random.ts';
 
 export const sequencesPerIncarnation: number = 2 ** 20;
 
-/**
- * Picks a random incarnation number below 2 ** 29. Request sequence numbers, which start at a multiple of it, then have
- * at most 15 digits.
- */
+/** Incarnation numbers are below this limit, so that request sequence numbers have at most 15 digits. */
+export const incarnations: number = 2 ** 29;
+
 export function randomIncarnation(random: Random): number {
-  return nextInteger(random, 0, 2 ** 29);
+  return nextInteger(random, 0, incarnations);
 }

@@ -32,7 +32,7 @@ import { countOwnVote, tickElection } from './elections.ts';
 import { explain } from './explaining/explain.ts';
 import { type RaftStatus, statusOf } from './explaining/status.ts';
 import { recordApplyLag } from './follower.ts';
-import { randomIncarnation, sequencesPerIncarnation } from './incarnation.ts';
+import { incarnations, randomIncarnation, sequencesPerIncarnation } from './incarnation.ts';
 import { capturePreviousState, checkStep, type PreviousState } from './invariants.ts';
 import { advanceLeader, drainLeader, propose, tickLeader } from './leadership.ts';
 import { createLog, type Log, lastIndex, lastTerm, termAt } from './log.ts';
@@ -86,8 +86,13 @@ export interface RaftOptions<Command> {
    * that the node will join, or any membership without that node. Later memberships are read from the log.
    */
   readonly membership: Membership;
-  /** Seed of this core's random generator. Use a different one for each node and for each start. */
+  /** Seed of this core's random generator. Use a different one for each node. */
   readonly seed: number;
+  /**
+   * A random integer below 2 ** 29 that must differ at each start, or a response from before a restart can match a new
+   * request. Default: derived from `seed`, which must then differ at each start.
+   */
+  readonly incarnation?: number | undefined;
   /** The core's timeouts and limits. Default: `defaultSettings`. */
   readonly settings?: Settings;
   /** The term and vote recovered from storage, if the node is restarting. */
@@ -237,7 +242,10 @@ function createState<Command>(options: RaftOptions<Command>): RaftState<Command>
   );
   const appliedIndex = snapshot?.index ?? asLogIndex(0);
   const random = createRandom(seed);
-  const firstSequence = randomIncarnation(random) * sequencesPerIncarnation;
+  const { incarnation = randomIncarnation(random) } = options;
+  const isInRange = Number.isInteger(incarnation) && incarnation >= 0 && incarnation < incarnations;
+  assert(isInRange, 'incarnation must be a non-negative integer below 2 ** 29');
+  const firstSequence = incarnation * sequencesPerIncarnation;
 
   const state: RaftState<Command> = {
     id,

@@ -63,7 +63,7 @@ export class Dispatcher<Command, Query, Result> {
     options: ReplicaOptions<Command, Query, Result>,
     driver: Driver<Command, Query, Result>,
   ) {
-    const incarnation = randomIncarnation(createRandom(options.seed));
+    const incarnation = options.incarnation ?? randomIncarnation(createRandom(options.seed));
     this.#options = options;
     this.#driver = driver;
     this.#session = new LocalSession({ node: options.id, life: incarnation });

@@ -13,8 +13,8 @@ export async function loadCore<Command, Query, Result>(
   options: ReplicaOptions<Command, Query, Result>,
   isHeld?: (core: RaftView) => boolean,
 ): Promise<Raft<SessionCommand<Command>>> {
-  const { id, membership, seed, settings = defaultSettings } = options;
-  const coreOptions = { id, membership, seed, settings, ...(await load(options)) };
+  const { id, membership, seed, incarnation, settings = defaultSettings } = options;
+  const coreOptions = { id, membership, seed, incarnation, settings, ...(await load(options)) };
   const core = Raft.create<SessionCommand<Command>>(coreOptions);
   const ticks = isHeld?.(core.state) ? 0 : headStartTicks(coreOptions.hardState, settings);
   options.observer?.onLoaded?.(core.state, { options: coreOptions, headStartTicks: ticks });

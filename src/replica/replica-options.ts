@@ -21,8 +21,10 @@ export interface ReplicaOptions<Command, Query, Result> {
    * precedence.
    */
   readonly membership: Membership;
-  /** Seed of the random generator. Use a different one for each node and for each start. */
+  /** Seed of the random generator. Use a different one for each node. */
   readonly seed: number;
+  /** See `RaftOptions`. It also identifies the node's session. Without it, `seed` must differ at each start. */
+  readonly incarnation?: number | undefined;
   /** The Raft core's timeouts and limits. Default: `defaultSettings`. */
   readonly settings?: Settings;
   /** The length of a tick, in milliseconds. Default: 10. */

@@ -14,15 +14,17 @@ export function coreStartOf(options: RaftOptions<unknown>, headStartTicks: numbe
   const { membership, seed, settings = defaultSettings, snapshot = null, entries = [] } = options;
   const { currentTerm = 0, votedFor = null } = options.hardState ?? {};
   const hardState = { currentTerm, votedFor } as CoreStart['hardState'];
-  return { seed, membership, settings, hardState, snapshot, entries, headStartTicks };
+  const start = { seed, membership, settings, hardState, snapshot, entries, headStartTicks };
+  return options.incarnation === undefined ? start : { ...start, incarnation: options.incarnation };
 }
 
 export function raftOptionsOf(node: string, start: CoreStart): RaftOptions<unknown> {
-  const { membership, seed, hardState, snapshot } = start;
+  const { membership, seed, incarnation, hardState, snapshot } = start;
   return {
     id: asNodeId(node),
     membership,
     seed,
+    incarnation,
     settings: start.settings as Settings,
     hardState,
     snapshot,

@@ -44,6 +44,8 @@ export interface StateSummary {
 /** A Raft core's initial state, with everything needed to recreate the core for a replay. */
 export interface CoreStart {
   readonly seed: number;
+  /** Absent if the core derived it from the seed. */
+  readonly incarnation?: number;
   readonly membership: Membership;
   readonly settings: unknown;
   readonly hardState: HardState;

@@ -95,6 +95,7 @@ const summaryFields: Fields = {
 
 const coreFields: Fields = {
   seed: validator('a number', (value) => Number.isSafeInteger(value)),
+  incarnation: validator(count.should, (value) => value === undefined || count.accepts(value)),
   membership: object,
   settings: object,
   hardState: object,

@@ -61,6 +61,7 @@ const events: readonly TraceEvent[] = [
     state,
     core: {
       seed: 1,
+      incarnation: 2,
       membership: snapshot.membership.membership,
       settings: { leaseReads: false },
       hardState: { currentTerm: asTerm(2), votedFor: asNodeId('n1') },

@@ -134,7 +134,7 @@ export const regressions: readonly SeededBug[] = [
       'a restarted node accepts a response to a request that its previous incarnation forwarded',
     note: 'Every incarnation numbers its attempts from the same value.',
     file: 'replica/dispatcher.ts',
-    find: 'const incarnation = randomIncarnation(createRandom(options.seed));',
+    find: 'const incarnation = options.incarnation ?? randomIncarnation(createRandom(options.seed));',
     replace: 'const incarnation = 1;',
     caughtBy: {
       stories:

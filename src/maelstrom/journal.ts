@@ -9,10 +9,11 @@
  * Each new snapshot and each start replace the file. A kill can tear only the last line, which was not acknowledged.
  */
 
-import { closeSync, existsSync, openSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
+import { closeSync, existsSync, openSync, readFileSync, writeFileSync } from 'node:fs';
 import { messageOf } from '../common/message-of.ts';
 import { parseJson } from '../machine/json.ts';
 import { privateFileMode } from '../persistence/disk/private-files.ts';
+import { renameSync } from '../persistence/disk/windows-files.ts';
 import type { LogStore, SnapshotPart, StoredState, StoreWrite } from '../persistence/log-store.ts';
 import { StoredContents } from '../persistence/stored-contents.ts';
 import type { Entry, HardState, LogIndex, SnapshotMeta } from '../raft/index.ts';
@@ -68,7 +69,7 @@ export class Journal<Command> implements LogStore<Command> {
     try {
       this.#contents.write(write);
       if (snapshotChunk?.isLast) this.#replaceFile(this.#contents.snapshot);
-      else writeFileSync(this.#fd as number, lineOf({ hardState, truncateFrom, entries }));
+      else this.#append(lineOf({ hardState, truncateFrom, entries }));
     } catch (error) {
       this.#failure = error as Error;
     }
@@ -103,6 +104,15 @@ export class Journal<Command> implements LogStore<Command> {
   /** Closes the file. Later writes fail. */
   close(): void {
     this.#failure ??= new Error(`${this.#options.file} is closed`);
+    this.#closeFile();
+  }
+
+  #append(line: string): void {
+    this.#fd ??= openSync(this.#options.file, 'a', privateFileMode);
+    writeFileSync(this.#fd, line);
+  }
+
+  #closeFile(): void {
     if (this.#fd !== null) closeSync(this.#fd);
     this.#fd = null;
   }
@@ -119,13 +129,12 @@ export class Journal<Command> implements LogStore<Command> {
       if (snapshot !== null) writeFileSync(fd, snapshot.data);
       const later = entries.filter(({ index }) => index > (snapshot?.meta.index ?? 0));
       writeFileSync(fd, lineOf({ hardState: null, truncateFrom: null, entries: later }));
-      renameSync(`${file}.tmp`, file);
-    } catch (error) {
+    } finally {
       closeSync(fd);
-      throw error;
     }
-    if (this.#fd !== null) closeSync(this.#fd);
-    this.#fd = fd;
+    // Windows cannot replace a file that is open.
+    this.#closeFile();
+    renameSync(`${file}.tmp`, file);
   }
 
   #replay(bytes: Buffer): void {

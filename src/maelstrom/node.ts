@@ -146,6 +146,8 @@ export class MaelstromNode {
   #identity: Identity | null = null;
   #isReady = false;
   #initId = 0;
+  #readsStdin = false;
+  #hasInputEnded = false;
   /** Messages that arrived after `init`, but before the initializers are done. */
   readonly #earlyMessages: { readonly message: MaelstromMessage; readonly bytes: number }[] = [];
   /** The size of the early messages, and of those whose handlers are running. */
@@ -200,9 +202,19 @@ export class MaelstromNode {
     return this.#initId;
   }
 
-  /** Whether the node reads the process's stdin, and not a stream or sink that its program supplies. */
+  /** Whether the node is running on the process's stdin, and not on messages that its program supplies. */
   get readsStdin(): boolean {
-    return this.#options.sink === undefined && isStdin(this.#options.input);
+    return this.#readsStdin;
+  }
+
+  /** @internal Whether the input stream has ended. */
+  get hasInputEnded(): boolean {
+    return this.#hasInputEnded;
+  }
+
+  /** @internal The senders of the messages that have followed `init`, and wait for the initializers. */
+  get earlySenders(): string[] {
+    return this.#earlyMessages.map(({ message }) => message.src);
   }
 
   /** The number of bytes of outgoing messages that are buffered because the reader has not consumed them yet. */
@@ -298,6 +310,7 @@ export class MaelstromNode {
    */
   async run(): Promise<void> {
     const { input, output = process.stdout } = this.#options;
+    this.#readsStdin = isStdin(input);
     const isPeer = (src: string): boolean => this.#identity?.nodeIds.includes(src) ?? false;
     const reader = new MessageReader({ maxLineBytes: this.#maxLineBytes, isPeer }, (received) =>
       this.#handleLine(received),
@@ -311,6 +324,7 @@ export class MaelstromNode {
         this.#writer.flush(() => stream.resume());
       });
       stream.on('end', () => {
+        this.#hasInputEnded = true;
         reader.end();
         // Wait one event loop iteration, so that work started by the last input lines counts as pending.
         inNextTurn(
@@ -323,7 +337,7 @@ export class MaelstromNode {
     });
     await this.#withDrainTimeout((onFlushed) => this.#writer.flush(onFlushed));
     for (const action of this.#endCallbacks) action();
-    if (isStdin(input)) process.exit(0);
+    if (this.#readsStdin) process.exit(0);
   }
 
   /** Resolves when `begin` calls `done`, or after `maxDrainMs`. */

@@ -11,7 +11,9 @@ import { jsonFormat } from '../machine/json-format.ts';
 import type { StateMachine } from '../machine/machine.ts';
 import type { MachineKit } from '../machine/machine-kit.ts';
 import { resultOverheadBytes, SessionMachine } from '../machine/sessions.ts';
-import { asNodeId, membershipOf, type Settings } from '../raft/index.ts';
+import type { LogStore } from '../persistence/log-store.ts';
+import { incarnations, randomIncarnation } from '../raft/incarnation.ts';
+import { asNodeId, createRandom, membershipOf, type Settings } from '../raft/index.ts';
 import { estimateRoundTrip } from '../raft/timing/adaptive-timeout.ts';
 import {
   defaultTickMs,
@@ -27,7 +29,7 @@ import { errorCodes, RpcError } from './errors.ts';
 import { GroupCommit } from './group-commit.ts';
 import type { MaelstromNode } from './node.ts';
 import { type ServeOptions, settingsOf } from './serve-options.ts';
-import type { OpenedStore } from './stored-workload.ts';
+import type { Logged } from './stored-workload.ts';
 import { PeerTransport } from './transport/peer-transport.ts';
 
 /** The interface through which request handlers use Raft. */
@@ -45,7 +47,9 @@ export interface ReplicationOptions<Command, Query, Result, Machine>
     ServeOptions<Command, Query, Result, Machine>,
     'createStore' | 'requestTimeoutMs' | 'isUnderMaelstrom'
   > {
-  readonly openStore: () => Promise<OpenedStore<Command>>;
+  readonly openStore: () => Promise<LogStore<Logged<Command>>>;
+  /** Whether the seed also determines the incarnation, which makes a simulation repeatable. Default: false. */
+  readonly isSimulated?: () => boolean;
 }
 
 interface RunningReplica<Command, Query, Result, Machine> {
@@ -128,9 +132,9 @@ export class ReplicatedMachine<
   async #start(): Promise<void> {
     const { id, nodeIds } = this.#node;
     const { openStore, clock = realClock, observer = {}, tickMs = defaultTickMs } = this.#options;
-    const { store, mayHaveData } = await openStore();
-    // After a restart, use a fresh seed: a node must not reuse its earlier random numbers (see `ReplicaOptions`).
-    const seed = mayHaveData ? randomInt(2 ** 32) : this.#options.seed + nodeIds.indexOf(id);
+    const store = await openStore();
+    const seed = this.#options.seed + nodeIds.indexOf(id);
+    const incarnation = this.#options.isSimulated?.() ? undefined : randomInt(incarnations);
     const settings = settingsOf(nodeIds.length, this.#options);
     const machine = this.#kit.create();
     const sessions = this.#withSessions(machine);
@@ -139,9 +143,13 @@ export class ReplicatedMachine<
       membership: membershipOf(nodeIds.map(asNodeId)),
       machine: sessions,
       store,
-      transport: this.#peers.connect(seed, () => this.#running?.replica),
+      transport: this.#peers.connect(
+        incarnation ?? randomIncarnation(createRandom(seed)),
+        () => this.#running?.replica,
+      ),
       readConsistency: settings.leaseReads ? 'linearizableByLease' : 'linearizable',
       seed,
+      incarnation,
       settings,
       sizeOf,
       isLargeResult: (results) => this.#sizeOfResults(results) > maxResponseBytes,

@@ -12,11 +12,14 @@ import type { Logged } from './stored-workload.ts';
 /** How a node runs a workload: its store, its time limits, and its observer. */
 export interface ServeOptions<Command, Query, Result, Machine> {
   /**
-   * Creates the log store. By default, a node in a test uses temporary files, which survive when its process is killed.
-   * Outside a test, it keeps the log in memory. The command of each log entry is a batch of the workload's commands.
+   * Creates the log store. By default, a node uses temporary files, which survive when its process is killed. With a
+   * `MemoryStore`, a restarted process refuses `init`. The command of each log entry is a batch of the workload's commands.
    */
   readonly createStore?: () => LogStore<Logged<Command>>;
-  /** The random seed for the whole cluster. Each node derives its own seed from it. */
+  /**
+   * The seed of the election timeouts, for the whole cluster. Each node derives its own seed from it. A simulation (custom
+   * streams and a custom clock) has no other randomness, so there it must differ at each restart.
+   */
   readonly seed: number;
   /**
    * The time limit for answering a request, if necessary with an error. Default: for lin-kv and your

@@ -3,18 +3,11 @@
 import { type Batch, parseBatch } from '../machine/batches.ts';
 import type { SessionCommand } from '../machine/session-command.ts';
 import { parseSessionCommand } from '../machine/session-wire.ts';
-import type { LogStore } from '../persistence/log-store.ts';
 import { StoreRefusal } from '../persistence/refusal.ts';
 import { realClock } from '../replica/index.ts';
 
 /** The command of a log entry: a batch of a workload's commands, with its session and sequence number. */
 export type Logged<Command> = SessionCommand<Batch<Command>>;
-
-export interface OpenedStore<Command> {
-  readonly store: LogStore<Logged<Command>>;
-  /** Whether the log store may contain data from before a restart. If so, the node must not reuse its random seed. */
-  readonly mayHaveData: boolean;
-}
 
 /** The parts of a workload that the log store needs: its name and its command parser. */
 export interface StoredWorkload<Command> {

@@ -79,7 +79,7 @@ export class DrivenCluster {
       nodes: this.nodes,
       bin,
       args,
-      env: { RAFTWRIGHT_RUN: this.#directory.runName, ...env },
+      env: { RAFTWRIGHT_RUN: this.#directory.runName, TMPDIR: this.#store, ...env },
       logDirectory: this.#directory.nodeLogs,
       network: this.#network,
       clock: realClock,

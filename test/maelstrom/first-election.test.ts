@@ -4,7 +4,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { VirtualClock } from '../../src/lab/model/time/virtual-clock.ts';
 import { holdInitReply } from '../../src/maelstrom/quirks/init-reply.ts';
-import type { Launcher } from '../../src/maelstrom/quirks/launcher.ts';
+import type { Launcher } from '../../src/maelstrom/quirks/test-run.ts';
 import { flushEvents, StreamedNode } from './streams.ts';
 import { VirtualCluster } from './virtual-cluster.ts';
 
@@ -33,12 +33,12 @@ test('the first election takes two round trips, at any latency', async () => {
 });
 
 /** Sends `init` to a node whose replica has not caught up, and then a peer's request. */
-async function start(kind: Launcher['kind'] | null, client = 'c1') {
+async function start(launcher: Launcher | null, client = 'c1') {
   const clock = new VirtualClock();
   const raft = { hasCaughtUp: false };
   const node = new StreamedNode((it) => {
     it.handle('ping', () => ({ type: 'ping_ok' }));
-    holdInitReply(it, raft, kind && { pid: 1, kind }, { clock, uptimeMs: () => clock.now() });
+    holdInitReply(it, raft, launcher, { clock, uptimeMs: () => clock.now() });
   });
   node.send({ type: 'init', msg_id: 1, node_id: 'n1', node_ids: ['n1', 'n2'] }, client);
   await node.ask({ type: 'ping' }, 'n2');
@@ -51,8 +51,8 @@ async function start(kind: Launcher['kind'] | null, client = 'c1') {
 }
 
 test('under Maelstrom and the harness, a new node answers init once it has caught up', async () => {
-  for (const kind of ['maelstrom', 'bench'] as const) {
-    const { raft, isAnsweredAfter } = await start(kind);
+  for (const launcher of ['maelstrom', 'harness'] as const) {
+    const { raft, isAnsweredAfter } = await start(launcher);
     assert.equal(await isAnsweredAfter(3000), false);
     raft.hasCaughtUp = true;
     assert.equal(await isAnsweredAfter(20), true);
@@ -66,6 +66,5 @@ test("a node without a quorum answers init within Maelstrom's timeout", async ()
 
 test('after a restart, and under any other launcher, a node answers init at once', async () => {
   assert.equal(await (await start('maelstrom', 'c9')).isAnsweredAfter(0), true);
-  for (const kind of ['named', 'program', 'script', null] as const)
-    assert.equal(await (await start(kind)).isAnsweredAfter(0), true, `${kind}`);
+  assert.equal(await (await start(null)).isAnsweredAfter(0), true);
 });

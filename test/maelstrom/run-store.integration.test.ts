@@ -1,6 +1,10 @@
-/** Tests that, by default, a node recovers its data after a kill and never loads data from another test run. */
+/**
+ * Tests where a node keeps its data by default, when it refuses `init`, and when data is removed.
+ * restarts.integration.test.ts covers the combinations of launchers and wrappers.
+ */
 
 import assert from 'node:assert/strict';
+import { spawnSync } from 'node:child_process';
 import {
   chmodSync,
   chownSync,
@@ -20,11 +24,12 @@ import { basename, dirname, join } from 'node:path';
 import { after, type TestContext, test } from 'node:test';
 import { fileURLToPath } from 'node:url';
 import type { Body } from '../../src/maelstrom/message.ts';
+import { directoryOfProcess } from '../../src/maelstrom/quirks/run-data.ts';
 import { Child, longTimeoutFlags, repositoryFile } from '../support/process.ts';
 
 const linKv = [process.execPath, repositoryFile('bin/lin-kv'), ...longTimeoutFlags];
 const wrapperScript = ['/bin/sh', '-c', '"$@"; true', 'wrapper', ...linKv];
-const pipingScript = ['/bin/sh', '-c', '/bin/cat | "$@"; true', 'script', ...linKv];
+const memoryNode = [process.execPath, repositoryFile('dist/test/lab/nodes/local-reads.js')];
 const fakeJvm = fileURLToPath(new URL('fake-jvm.js', import.meta.url));
 const init = { type: 'init', node_id: 'n0', node_ids: ['n0'] };
 const write = (value: number) => ({ type: 'write', key: 1, value });
@@ -128,11 +133,9 @@ test('a restarted node recovers its data, but the next Maelstrom test starts emp
   await jvm.kill(); // The node is down when the test ends.
   await jvm.start();
   assert.equal(await jvm.valueAfterKill(), 'error 20');
-  assert.equal(
-    existsSync(await jvm.dataDirectory()),
-    false,
-    'the data of the first test is removed',
-  );
+  const run = dirname(await jvm.dataDirectory());
+  assert.deepEqual(readdirSync(dirname(run)), [basename(run)], 'no data of the first test is left');
+  assert.deepEqual(readdirSync(run), ['n0']);
 });
 
 test('concurrent runs have separate data, and only the data of finished runs is removed', async (t) => {
@@ -156,18 +159,24 @@ test('a Maelstrom run that reuses an earlier process ID starts with empty data',
   await earlier.kill();
   await earlier.end();
   const later = new Jvm(t, env);
-  const run = dirname(dirname(await earlier.dataDirectory()));
-  renameSync(run, run.replace(/\d+(?=(@\d+)?$)/, `${later.child.process.pid}`));
+  const run = dirname(await earlier.dataDirectory());
+  renameSync(run, run.replace(/\d+(?=(@\d+)?-maelstrom$)/, `${later.child.process.pid}`));
   await later.start();
   assert.equal(await later.valueAfterKill(), 'error 20');
 });
 
-test('cleanup of old test data spares a run in another container', async (t) => {
+test('cleanup removes only the directories of processes that have exited in this container', async (t) => {
   const tmp = tempDirectory();
-  const foreign = join(rootIn(tmp), '4194999@1');
-  mkdirSync(foreign, { recursive: true, mode: 0o700 });
+  const exited = spawnSync(process.execPath, ['-e', '']).pid;
+  const ofProcess = (pid: number) => directoryOfProcess(pid, 'label');
+  // Version 0.8.0 added no label to the directory of an unnamed run.
+  const unlabelled = ofProcess(process.pid).replace('-label', '');
+  const kept = ['4194999@1', ofProcess(process.pid), unlabelled, `named/${exited}`, 'unnamed/1'];
+  const exists = (name: string): boolean => existsSync(join(rootIn(tmp), name));
+  for (const name of [...kept, ofProcess(exited)])
+    mkdirSync(join(rootIn(tmp), name), { recursive: true, mode: 0o700 });
   await withValue(t, 1, { TMPDIR: tmp });
-  assert.ok(existsSync(foreign));
+  assert.deepEqual([...kept, ofProcess(exited)].filter(exists), kept);
 });
 
 /** The environment of a node on a system without /proc, such as macOS. */
@@ -185,13 +194,11 @@ function withoutProc(tmp: string): Record<string, string> {
   return { TMPDIR: tmp, NODE_OPTIONS: `-r "${noProc}"` };
 }
 
-test('a restarted node recovers its data when neither ps nor /proc is available', async (t) => {
+test('without ps and /proc, a node cannot recognize Maelstrom, and refuses to restart', async (t) => {
   const tmp = tempDirectory();
   const jvm = await withValue(t, 7, { ...withoutProc(tmp), PATH: tmp });
-  assert.equal(await jvm.valueAfterKill(), 7);
   await jvm.kill();
-  assert.match(String((await jvm.start())['text']), /cannot tell a restart from a new test/);
-  assert.equal(await jvm.valueAfterKill(), 7);
+  assert.match(String((await jvm.restart())['text']), ambiguousStart);
 });
 
 test('a node recovers its data when it is started by a wrapper script that does not use exec', {
@@ -282,6 +289,15 @@ test('with --in-memory, a node writes nothing, and warns after a restart', async
   assert.deepEqual(readdirSync(tmp), []);
 });
 
+test('under Maelstrom, a node with a MemoryStore refuses to restart, but starts in the next test', async (t) => {
+  const jvm = new Jvm(t, { TMPDIR: tempDirectory() }, memoryNode);
+  assert.equal((await jvm.start()).type, 'init_ok');
+  await jvm.kill();
+  assert.match(String((await jvm.restart())['text']), /MemoryStore. Omit createStore/);
+  await jvm.kill();
+  assert.equal((await jvm.start()).type, 'init_ok');
+});
+
 const systems: { readonly [name: string]: (tmp: string) => Record<string, string> } = {
   'on this system': (tmp) => ({ TMPDIR: tmp }),
   'without /proc': withoutProc,
@@ -307,37 +323,37 @@ async function readInNewProcess(
   return value ?? `error ${code}`;
 }
 
-/** Starts a node as a child of this process, and returns the text of the error with which it answers `init` from c0. */
-async function initError(
+const lineOf = (body: object, src = 'c0'): string =>
+  `${JSON.stringify({ src, dest: 'n0', body: { msg_id: 1, ...body } })}\n`;
+
+/** Starts a node as a child of this process, and kills it after `init`. Returns the error's text, or `init_ok`. */
+async function initOutcome(
   [program = '', ...args]: readonly string[],
   env: Record<string, string>,
+  input = lineOf(init),
 ): Promise<string> {
   const node = new Child(program, args, env);
-  node.process.stdin.end(
-    `${JSON.stringify({ src: 'c0', dest: 'n0', body: { ...init, msg_id: 1 } })}\n`,
-  );
-  const { body } = JSON.parse((await node.ended).stdout);
-  assert.equal(body.code, 13);
-  return body.text;
+  node.write(input);
+  const find = () => node.lines.find((line) => line.includes('"in_reply_to":1,'));
+  await node.until(() => find() !== undefined);
+  node.process.kill('SIGKILL');
+  await node.ended;
+  const { type, code, text } = JSON.parse(find() ?? '').body;
+  return code === 13 ? text : type;
 }
 
 const ambiguousStart =
-  /cannot tell a restart from a new test.*RAFTWRIGHT_RUN.*--data-dir.*--in-memory/;
+  /cannot tell a restart from a new test.*RAFTWRIGHT_RUN.*--data-dir.*--in-memory.*remove (.*)/;
 
 for (const [system, envOf] of Object.entries(systems)) {
-  test(`${system}, a node fed by a shell script's pipe starts with no data, whichever client sends init`, async () => {
-    const env = envOf(tempDirectory());
-    for (const src of ['c0', 'c2', 'c1', 'c2', 'c2', 'me']) {
-      assert.equal(await readInNewProcess(pipingScript, env, src, 'endOfInput'), 'error 20', src);
-    }
-  });
-
-  test(`${system}, a custom harness without RAFTWRIGHT_RUN loses no write when it kills a node`, async () => {
+  test(`${system}, an unnamed node refuses init until the directory that it names is removed`, async () => {
     const env = envOf(tempDirectory());
     assert.equal(await readInNewProcess(linKv, env, 'c0', 'kill'), 'error 20');
-    assert.equal(await readInNewProcess(linKv, env, 'c9', 'kill'), 7);
-    assert.match(await initError(linKv, env), ambiguousStart);
-    assert.equal(await readInNewProcess(linKv, env, 'c9', 'kill'), 7, 'the refusal keeps the data');
+    assert.match(await initOutcome(linKv, env, lineOf(init, 'c9')), ambiguousStart);
+    const [, directory = ''] = ambiguousStart.exec(await initOutcome(linKv, env)) ?? [];
+    assert.match(readFileSync(join(directory, 'n0', 'journal'), 'utf8'), /"value":7/);
+    rmSync(directory, { recursive: true });
+    assert.equal(await readInNewProcess(linKv, env, 'c8', 'kill'), 'error 20');
   });
 
   test(`${system}, RAFTWRIGHT_RUN decides between a restart and a new test`, async () => {
@@ -345,65 +361,134 @@ for (const [system, envOf] of Object.entries(systems)) {
     const readIn = (run: string) =>
       readInNewProcess(linKv, { ...env, RAFTWRIGHT_RUN: run }, 'c0', 'kill');
     assert.equal(await readIn('first'), 'error 20');
-    assert.equal(await readIn('first'), 7);
     assert.equal(await readIn('second'), 'error 20');
+    assert.equal(await readIn('first'), 7);
   });
 }
 
-test('a node starts empty after its predecessor reached the end of its input, but not after a later kill', async () => {
+test('an unnamed node continues with data that contains no write', async () => {
   const env = { TMPDIR: tempDirectory() };
-  assert.equal(await readInNewProcess(linKv, env, 'c0', 'endOfInput'), 'error 20');
-  assert.equal(await readInNewProcess(linKv, env, 'c0', 'endOfInput'), 'error 20');
-  assert.equal(await readInNewProcess(linKv, env, 'c9', 'kill'), 7);
-  assert.match(await initError(linKv, env), ambiguousStart);
+  assert.equal(await initOutcome(linKv, env), 'init_ok');
+  assert.equal(await readInNewProcess(linKv, env, 'c0', 'kill'), 'error 20');
 });
 
-test('a node whose first init looks like a restart keeps its data across a kill', async () => {
-  const env = { TMPDIR: tempDirectory() };
-  assert.equal(await readInNewProcess(linKv, env, 'c8', 'kill'), 'error 20');
-  assert.equal(await readInNewProcess(linKv, env, 'c9', 'kill'), 7);
+test('an unnamed node refuses init if its writes are only in a snapshot', async () => {
+  const [command, env] = [[...linKv, '--snapshot-entries', '1'], { TMPDIR: tempDirectory() }];
+  await readInNewProcess(command, env, 'c0', 'endOfInput');
+  assert.match(await initOutcome(command, env), ambiguousStart);
 });
 
-test('a node finds its data behind a wrapper that is not a shell script', {
-  skip: existsSync('/proc/self/fd') ? false : 'needs /proc to see the input of another process',
-}, async () => {
-  const spawn =
-    "child_process.spawnSync(process.argv[1], process.argv.slice(2), { stdio: 'inherit' })";
-  const wrapped = [process.execPath, '-e', spawn, ...linKv];
+test('in a named run, a node without data refuses an init that indicates a restart', async () => {
   const env = { TMPDIR: tempDirectory(), RAFTWRIGHT_RUN: 'test' };
-  await readInNewProcess(wrapped, env, 'c0', 'endOfInput');
-  assert.equal(await readInNewProcess(wrapped, env, 'c0', 'endOfInput'), 7);
+  assert.match(await initOutcome(linKv, env, lineOf(init, 'c9')), /restarted.*send init from c0/);
+});
+
+test('a node with a MemoryStore refuses its second start in a run, named or not', async () => {
+  for (const name of ['test', '']) {
+    const env = { TMPDIR: tempDirectory(), RAFTWRIGHT_RUN: name };
+    assert.equal(await initOutcome(memoryNode, env), 'init_ok');
+    assert.match(await initOutcome(memoryNode, env), /MemoryStore. Omit createStore/);
+  }
 });
 
 test('under a custom harness, a node refuses init if the temporary directory is unusable', async () => {
-  const env = { TMPDIR: join(scratch, 'missing') };
-  assert.match(await initError(linKv, env), /cannot store data.*--data-dir or --in-memory/);
+  for (const name of ['test', '']) {
+    const env = { TMPDIR: join(scratch, 'missing'), RAFTWRIGHT_RUN: name };
+    assert.match(await initOutcome(linKv, env), /cannot store data.*--data-dir or --in-memory/);
+  }
 });
 
-for (const [how, command, end] of [
-  ["closes a node's input", linKv, 'endOfInput'],
-  ["closes the input of a node's wrapper script", wrapperScript, 'endOfInput'],
-  ['kills the script that pipes lines into a node', pipingScript, 'kill'],
-] as const) {
-  test(`a custom harness without RAFTWRIGHT_RUN loses no write when it ${how}`, async () => {
+const requests = [init, read, write(8)].map((body) => lineOf(body)).join('');
+
+/** Runs a shell command in which `"$@"` is the node, and the file `$0` contains the requests. */
+function inShell(script: string, env: Record<string, string>): Child {
+  const file = join(tempDirectory(), 'requests');
+  writeFileSync(file, requests);
+  return new Child('/bin/sh', ['-c', script, file, ...linKv], { REQUESTS: requests, ...env });
+}
+
+async function assertStartsEmpty(node: Child): Promise<void> {
+  assert.match((await node.ended).stdout, /init_ok.*"code":20.*write_ok/s);
+}
+
+const pipelines: { readonly [name: string]: (env: Record<string, string>) => Child } = {
+  'printf and a pipe': (env) => inShell('printf %s "$REQUESTS" | "$@"', env),
+  'a file': (env) => inShell('"$@" < "$0"', env),
+  'a program that closes the input at once': (env) => {
+    const node = inShell('exec "$@"', env);
+    node.process.stdin.end(requests);
+    return node;
+  },
+};
+
+for (const [name, start] of Object.entries(pipelines)) {
+  test(`a node that is fed by ${name} starts empty, and does not touch the data of a killed node`, async () => {
     const env = { TMPDIR: tempDirectory() };
-    await readInNewProcess(command, env, 'c0', end);
-    assert.equal(await readInNewProcess(command, env, 'c9', end), 7);
+    const files = (): unknown[] =>
+      readdirSync(env.TMPDIR, { recursive: true, encoding: 'utf8' }).map((file) => [
+        file,
+        statSync(join(env.TMPDIR, file)).mtimeMs,
+      ]);
+    await assertStartsEmpty(start(env));
+    await Promise.all([start(env), start(env)].map(assertStartsEmpty));
+    assert.equal(await readInNewProcess(linKv, env, 'c0', 'kill'), 'error 20');
+    const before = files();
+    await assertStartsEmpty(start(env));
+    assert.deepEqual(files(), before);
+    await assertStartsEmpty(start({ TMPDIR: join(scratch, 'missing') }));
   });
 }
+
+/** Runs a pipeline that stays open until the node has answered the write. */
+async function runLingeringPipeline(env: Record<string, string>, stop: 'kill' | 'endOfInput') {
+  const node = inShell('{ printf %s "$REQUESTS"; cat; } | "$@"; true', env);
+  await node.until(({ stdout }) => /write_ok|"code":13/.test(stdout));
+  if (stop === 'kill') node.process.kill('SIGKILL');
+  else node.process.stdin.end();
+  await assertStartsEmpty(node);
+}
+
+test('a pipeline that ends after the replies leaves no data, unless its shell was killed', async () => {
+  const env = { TMPDIR: tempDirectory() };
+  await runLingeringPipeline(env, 'endOfInput');
+  await runLingeringPipeline(env, 'kill');
+  assert.match(await initOutcome(linKv, env), ambiguousStart);
+});
+
+test('a pipeline that pauses after init leaves no data if its replies go to a device, such as a terminal', async () => {
+  const env = { TMPDIR: tempDirectory() };
+  const node = inShell('cat | "$@" > /dev/null', env);
+  node.write(lineOf(init));
+  await node.until(({ stderr }) => stderr.includes('leader in term'));
+  node.process.stdin.end(lineOf(write(8)));
+  await node.ended;
+  assert.equal(await readInNewProcess(linKv, env, 'c0', 'kill'), 'error 20');
+});
+
+test('a Node.js program that sends requests together with init is not taken for a pipeline', async () => {
+  const env = { TMPDIR: tempDirectory() };
+  const node = inShell('exec "$@"', env);
+  node.write(requests);
+  await node.until(({ stdout }) => stdout.includes('write_ok'));
+  node.process.stdin.end();
+  await node.ended;
+  assert.match(await initOutcome(linKv, env), ambiguousStart);
+});
+
+test('a node that has run before does not vote from an empty state, even if its input ends at once', async () => {
+  const env = { TMPDIR: tempDirectory() };
+  const initOfTwo = lineOf({ ...init, node_ids: ['n0', 'n1'] });
+  await initOutcome(linKv, env, initOfTwo);
+  const node = inShell('exec "$@"', env);
+  node.process.stdin.end(initOfTwo + lineOf({ type: 'voteRequest' }, 'n1'));
+  assert.match((await node.ended).stderr, /data in \/.*unnamed/);
+});
 
 test('a node ignores data left by a different workload, even if its init message suggests a restart', async () => {
   const env = { TMPDIR: tempDirectory() };
   await readInNewProcess(linKv, env, 'c0', 'kill');
-  const node = new Child(
-    repositoryFile('bin/raft-node'),
-    ['--machine', 'echo', ...longTimeoutFlags],
-    env,
-  );
-  node.process.stdin.end(
-    `${JSON.stringify({ src: 'c9', dest: 'n0', body: { ...init, msg_id: 1 } })}\n`,
-  );
-  assert.match((await node.ended).stdout, /init_ok/);
+  const echo = [repositoryFile('bin/raft-node'), '--machine', 'echo'];
+  assert.equal(await initOutcome(echo, env, lineOf(init, 'c9')), 'init_ok');
 });
 
 test('without /proc, each Maelstrom test still gets its own --data-dir and --trace data', async (t) => {

@@ -28,9 +28,10 @@ replicates with Raft. It is normally started by Maelstrom or \`raftwright test\`
 
 `;
 
-const flagsHelp = `In a test, a node keeps term, vote, log and snapshots in the temporary directory, without fsync. It
-recovers them when it is killed and restarted within a run. A later run removes them. A node that you
-start by hand keeps them in memory.
+const flagsHelp = `A node keeps term, vote, log and snapshots in the temporary directory, without fsync. It recovers them
+when it is restarted within a run: a test of Maelstrom or \`raftwright test\`, or the run that the
+environment variable RAFTWRIGHT_RUN names. Outside a run, it refuses init if it finds earlier writes.
+A node that reads a terminal, a file or the output of printf starts empty, and keeps nothing.
 
       --data-dir DIR        store the Raft state in DIR/NODE, fsync every write, and never delete it.
                             Under \`raftwright test\` and Maelstrom, it is DIR/RUN/NODE,
@@ -63,8 +64,7 @@ start by hand keeps them in memory.
                             docs/testing/reports.md. Also: the environment variable RAFTWRIGHT_TRACE
       --trace-level LEVEL   full, the default; or roles: only role changes. Also: the environment
                             variable RAFTWRIGHT_TRACE_LEVEL
-      --seed N              seed of the random election timeouts; default: random. After a
-                            restart, and with --data-dir, timeouts still differ each time
+      --seed N              seed of the random election timeouts; default: random
       --snapshot-entries N  take a snapshot every N applied entries and keep the last N/10 entries
                             before it; followers that need older entries get the snapshot. Default
                             100000, which short runs do not reach; for tests with many snapshots, use 50

@@ -7,7 +7,6 @@ import { optimizeEarlyIfSmall } from '../../cli/early-optimization.ts';
 import { MaelstromNode } from '../node.ts';
 import { Deadlines } from '../quirks/deadlines.ts';
 import { holdInitReply } from '../quirks/init-reply.ts';
-import { actsLikeMaelstrom } from '../quirks/launcher.ts';
 import { findTestRun } from '../quirks/test-run.ts';
 import { ReplicatedMachine } from '../replicated-machine.ts';
 import { handleRequests } from '../requests.ts';
@@ -25,7 +24,7 @@ async function serve(flags: NodeFlags): Promise<void> {
   const workload = await loadWorkload(flags.machine);
   const { seed, leaseReads, snapshotEntries, requestTimeoutMs } = flags;
   const run = findTestRun();
-  const isUnderMaelstrom = actsLikeMaelstrom(run.launcher);
+  const isUnderMaelstrom = run.launcher !== null;
   const deadlines = new Deadlines(workload.name, { requestTimeoutMs, isUnderMaelstrom });
   const metrics = await createMetrics(flags, workload, run);
 

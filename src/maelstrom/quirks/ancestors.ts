@@ -1,6 +1,6 @@
 /** Reads information about ancestor processes from /proc or `ps`. Node.js itself exposes only the parent's PID. */
 
-import { readFileSync, statSync } from 'node:fs';
+import { readFileSync } from 'node:fs';
 import { isWindows } from '../../common/is-windows.ts';
 import { hasProc, outputOf } from './system-command.ts';
 
@@ -8,8 +8,6 @@ export interface Ancestor {
   readonly pid: number;
   /** The program and its arguments, with spaces between them. */
   readonly command: string;
-  /** Whether its stdin is this process's input pipe, as that of `timeout` or `npx` is. Always false without /proc. */
-  readonly sharesInput: boolean;
 }
 
 type ProcessInfo = readonly [parentPid: number, command: string];
@@ -18,26 +16,14 @@ type ProcessInfo = readonly [parentPid: number, command: string];
 export function* ancestors(): Iterable<Ancestor> {
   if (isWindows()) return;
   const describe = hasProc() ? fromProc : fromPs;
-  const input = inputPipeOf(process.pid);
   try {
     for (let pid = process.ppid; pid > 0;) {
       const [parentPid, command] = describe(pid);
-      const sharesInput = input !== null && inputPipeOf(pid) === input;
-      yield { pid, command: command.trim(), sharesInput };
+      yield { pid, command: command.trim() };
       pid = parentPid;
     }
   } catch {
     // The process has ended or is hidden, or `ps` is missing.
-  }
-}
-
-/** Identifies the pipe or socket on a process's stdin. Null for other inputs, or if /proc cannot be read. */
-function inputPipeOf(pid: number): string | null {
-  try {
-    const input = statSync(`/proc/${pid}/fd/0`);
-    return input.isFIFO() || input.isSocket() ? `${input.dev}:${input.ino}` : null;
-  } catch {
-    return null;
   }
 }
 

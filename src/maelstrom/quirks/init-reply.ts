@@ -6,7 +6,7 @@
 
 import { type Clock, realClock } from '../../replica/index.ts';
 import type { MaelstromNode } from '../node.ts';
-import { actsLikeMaelstrom, type Launcher } from './launcher.ts';
+import type { Launcher } from './test-run.ts';
 
 /** Maelstrom waits 10 s for `init_ok`, from the start of the process (its db.clj). A wrapper may use some of that. */
 const maxUptimeMs = 7000;
@@ -20,7 +20,7 @@ export function holdInitReply(
   launcher: Launcher | null,
   { clock, uptimeMs }: { readonly clock: Clock; readonly uptimeMs: () => number } = realTime,
 ): void {
-  if (!actsLikeMaelstrom(launcher)) return;
+  if (launcher === null) return;
   node.beforeInitReply(async () => {
     // After a restart, the clients are already running, and the node may lack a quorum.
     if (node.isRestarted) return;

@@ -8,8 +8,7 @@
 
 import type { SessionCommand, SessionResult } from '../../machine/session-command.ts';
 import { parseSessionCommand, parseSessionResult } from '../../machine/session-wire.ts';
-import { randomIncarnation } from '../../raft/incarnation.ts';
-import { asNodeId, createRandom } from '../../raft/index.ts';
+import { asNodeId } from '../../raft/index.ts';
 import { DirectTransport, type DirectTransportOptions } from '../../replica/direct-transport.ts';
 import {
   type Addressed,
@@ -62,7 +61,7 @@ export class PeerTransport<Command, Result> {
    * @param replica returns the replica that receives incoming messages, or undefined until it has started
    */
   connect<Query>(
-    seed: number,
+    incarnation: number,
     replica: () => Replica<Command, Query, Result> | undefined,
   ): Transport<SessionCommand<Command>, SessionResult<Result>> {
     const { clock = realClock, relaying = true } = this.#options;
@@ -78,7 +77,7 @@ export class PeerTransport<Command, Result> {
           id,
           nodes,
           clock,
-          incarnation: randomIncarnation(createRandom(seed)),
+          incarnation,
           onLost: (peer) => replica()?.notePeerLost(peer),
         })
       : new DirectTransport(links);

@@ -8,10 +8,10 @@ import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { dataDirectory } from '../../../src/maelstrom/cli/node-store.ts';
-import { findTestRun } from '../../../src/maelstrom/quirks/test-run.ts';
+import { testRunOf } from '../../../src/maelstrom/quirks/test-run.ts';
 
 const underMaelstrom = (node: string, pid = 0): string =>
-  dataDirectory('/data', findTestRun({ pid, kind: 'maelstrom' }).id, node);
+  dataDirectory('/data', testRunOf({}, [{ pid, command: 'java -jar maelstrom.jar' }]).id, node);
 
 function directory(t: TestContext): string {
   const path = mkdtempSync(join(tmpdir(), 'raftwright-data-'));
@@ -20,7 +20,7 @@ function directory(t: TestContext): string {
 }
 
 test('a manually started node uses the same data directory at every start', () => {
-  const path = dataDirectory('/data', findTestRun(null).id, 'n1');
+  const path = dataDirectory('/data', testRunOf({}, []).id, 'n1');
   assert.equal(path, '/data/n1');
 });
 

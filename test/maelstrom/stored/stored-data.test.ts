@@ -85,12 +85,6 @@ test('a node opens a --data-dir of version 0.7.0, and again after it has added t
     assert.deepEqual(await readKeys(temp, ['--data-dir', temp]), [10, 120]);
 });
 
-test('a node recovers the data that version 0.7.0 wrote earlier in the same test run', async (t) => {
-  const temp = tempDirectory(t);
-  writeVersion070(await createRunDirectory(temp));
-  assert.deepEqual(await readKeys(temp), [10, 120]);
-});
-
 test('a node recovers a journal of format 1', async (t) => {
   const temp = tempDirectory(t);
   cpSync(fixture('journal-1.txt'), join(await createRunDirectory(temp), 'journal'));

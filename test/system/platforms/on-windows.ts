@@ -16,7 +16,7 @@ import { startCluster, startStore } from '../../../src/store/embedded/index.ts';
 import { freeAddresses, until } from '../../cluster/transport/tcp-helpers.ts';
 import { Sum } from '../../library/cluster.ts';
 import { firstFileEndingIn, flipBit } from '../../library/tcp-cluster.ts';
-import { Child, hangMs, repositoryFile, run } from '../../support/process.ts';
+import { Child, hangMs, longTimeoutFlags, repositoryFile, run } from '../../support/process.ts';
 
 const root = mkdtempSync(join(tmpdir(), 'raftwright Zoë '));
 after(() => rmSync(root, { recursive: true }));
@@ -139,6 +139,27 @@ test('temporary stores start and stop, and a program can exit without stopping o
   const exiting = programOf('await startStore(); process.exit();');
   const { status, stderr } = await run(process.execPath, exiting, { TEMP: root });
   assert.deepEqual([status, stderr], [0, '']);
+});
+
+/** Starts lin-kv, sends it `init` and the requests one at a time, and kills it. Returns the last reply. */
+async function askLinKv(name: string, ...requests: object[]): Promise<string> {
+  const args = [repositoryFile('bin/lin-kv'), '--snapshot-entries=2', ...longTimeoutFlags];
+  const node = new Child(process.execPath, args, { TEMP: root, RAFTWRIGHT_RUN: name });
+  const init = { type: 'init', node_id: 'n0', node_ids: ['n0'] };
+  for (const [msg_id, body] of [init, ...requests].entries()) {
+    node.write(`${JSON.stringify({ src: 'c0', dest: 'n0', body: { ...body, msg_id } })}\n`);
+    await node.until(({ lines }) => lines.length > msg_id);
+  }
+  node.process.kill();
+  await node.ended;
+  return node.lines.at(-1) ?? '';
+}
+
+test('a killed lin-kv node recovers its writes in a named run, and otherwise refuses init', async () => {
+  const writes = [1, 2, 3, 4, 5].map((value) => ({ type: 'write', key: 1, value }));
+  for (const name of ['run', '']) assert.match(await askLinKv(name, ...writes), /write_ok/);
+  assert.match(await askLinKv('run', { type: 'read', key: 1 }), /"value":5/);
+  assert.match(await askLinKv(''), /cannot tell a restart from a new test/);
 });
 
 async function assertPasses(stage: number, ...words: string[]): Promise<void> {

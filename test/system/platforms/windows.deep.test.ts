@@ -8,7 +8,7 @@ import { repositoryFile } from '../../support/process.ts';
 import { deepTest } from '../../support/tiers.ts';
 import { temporaryDirectory } from '../package/packed.ts';
 
-deepTest('the course, startStore and startNode work under Wine', (t) => {
+deepTest('the course, startStore, startNode and lin-kv work under Wine', (t) => {
   const [directory, programs] = [temporaryDirectory(), repositoryFile('.tools/windows')];
   const env = {
     PATH: process.env['PATH'],

@@ -5,11 +5,12 @@
  * results are written to a directory: history, traces, stderr of each node, verdict and report.
  */
 
+import { randomUUID } from 'node:crypto';
 import { resolve } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { messageOf } from '../../../common/message-of.ts';
 import type { Body } from '../../../maelstrom/message.ts';
-import { removeRun } from '../../../maelstrom/quirks/run-data.ts';
+import { directoryOfProcess, removeRun } from '../../../maelstrom/quirks/run-data.ts';
 import { samplesFolder } from '../../../observe/samples/sample.ts';
 import { harnessTraceName, nodeTracesName, type TraceEvent } from '../../../observe/trace/index.ts';
 import { type Cancel, realClock } from '../../../replica/index.ts';
@@ -80,6 +81,8 @@ class Harness {
   readonly #options: HarnessOptions;
   readonly #clock = new TimerScope(realClock);
   readonly #directory: RunDirectory;
+  /** The run's directory in the temporary directory, in which this project's nodes keep their data. */
+  readonly #nodeData: string;
   readonly #network: MaelstromNetwork;
   readonly #cluster: Cluster;
   readonly #messageCost: MessageCost | null;
@@ -101,6 +104,7 @@ class Harness {
     this.#originMs = this.#clock.now();
     this.#activeFaults = new ActiveFaults(options.nodes);
     this.#directory = new RunDirectory(options.store, options.workload.name, new Date());
+    this.#nodeData = directoryOfProcess(process.pid, randomUUID());
     this.#problems = new NodeProblems(options.print, (event) => this.#recordFaultEvent(event));
     this.#traced = new TracedCluster(options.nodes);
     const onEvent = (event: TraceEvent): void => {
@@ -130,6 +134,7 @@ class Harness {
       ...options,
       env: {
         RAFTWRIGHT_RUN: this.#directory.runName,
+        RAFTWRIGHT_HARNESS: this.#nodeData,
         RAFTWRIGHT_METRICS_SAMPLES: resolve(this.#directory.file(samplesFolder)),
         RAFTWRIGHT_TRACE: `${resolve(this.#directory.file(nodeTracesName))}/`,
         RAFTWRIGHT_TRACE_LEVEL: options.trace === null ? 'roles' : 'full',
@@ -183,7 +188,7 @@ class Harness {
       this.#clock.end();
       await this.#messageCost?.end();
       await this.#cluster.stop();
-      removeRun({ launcherPid: process.pid, name: this.#directory.runName });
+      removeRun(this.#nodeData);
       await this.#trace.close();
       writeMergedTrace(this.#ended);
     }

@@ -8,7 +8,7 @@ import { realClock } from '../../../replica/index.ts';
 import { Sampler } from '../../metrics/sampler.ts';
 import type { MaelstromNode, NodeObserver } from '../../node.ts';
 import type { WorkloadObserver } from '../../observer.ts';
-import { isTestHarness } from '../../quirks/launcher.ts';
+import { directoryOfProcess } from '../../quirks/run-data.ts';
 import type { TestRun } from '../../quirks/test-run.ts';
 import type { AnyWorkload } from '../../workload.ts';
 import { joinHooks } from '../join-hooks.ts';
@@ -74,19 +74,20 @@ export async function createMetrics(
 
 function sampledRun(
   node: MaelstromNode,
-  { launcher, isUnderMaelstrom, results }: TestRun,
+  run: TestRun,
   flag: NodeFlags['metricsSamples'],
 ): SampledRun {
-  const launcherPid = launcher !== null && isTestHarness(launcher) ? launcher.pid : process.ppid;
+  const { launcher, results } = run;
+  const directory = run.directory ?? directoryOfProcess(process.ppid, 'ports');
   const samplesDirectory = flag === 'off' ? null : flag;
   if (results !== null) {
     const samples = flag === null ? join(results, samplesFolder) : samplesDirectory;
-    return { launcherPid, name: basename(results), samples };
+    return { directory, name: basename(results), samples };
   }
-  if (isUnderMaelstrom && flag === null) {
+  if (launcher === 'maelstrom' && flag === null) {
     node.log(
       "metric samples are not recorded: Maelstrom's results were not found. Use --metrics-samples DIR",
     );
   }
-  return { launcherPid, name: process.env['RAFTWRIGHT_RUN'] ?? '', samples: samplesDirectory };
+  return { directory, name: process.env['RAFTWRIGHT_RUN'] ?? '', samples: samplesDirectory };
 }

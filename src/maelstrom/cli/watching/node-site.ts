@@ -15,7 +15,6 @@ import { realClock } from '../../../replica/index.ts';
 import type { MaelstromNode, NodeObserver } from '../../node.ts';
 import { registerNodeMetrics } from '../../node-metrics.ts';
 import type { WorkloadObserver } from '../../observer.ts';
-import type { Run } from '../../quirks/run-data.ts';
 import type { AnyWorkload } from '../../workload.ts';
 import type { NodeFlags } from '../node-flags.ts';
 import { ClusterSamples, samplesContentType } from './cluster-samples.ts';
@@ -24,8 +23,12 @@ import { PortRegistry } from './port-registry.ts';
 import { RecentLines } from './recent-lines.ts';
 import { nowMs, StatusTracker } from './status-tracker.ts';
 
-/** The test run that a node belongs to, and where its metric samples are written. The name is empty outside a test. */
-export interface SampledRun extends Run {
+/** The test run that a node belongs to, and where its metric samples are written. */
+export interface SampledRun {
+  /** Empty outside a test. */
+  readonly name: string;
+  /** Where the nodes publish their ports: see run-data.ts. */
+  readonly directory: string;
   /** The directory for metric sample files, or null if none are written. */
   readonly samples: string | null;
 }
@@ -70,7 +73,7 @@ export class NodeSite {
     this.#maelstromNode = node;
     const { id, nodeIds } = node;
     const log = (line: string): void => node.log(line);
-    const ports = new PortRegistry(node, run, this.#basePort);
+    const ports = new PortRegistry(node, run.directory, this.#basePort);
     const portOf = (member: string): number | null => ports.portOf(member);
     const cluster = new ClusterSamples({
       node: id,

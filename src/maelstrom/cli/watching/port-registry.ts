@@ -6,21 +6,24 @@
 
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
-import { fileName } from '../../../common/file-name.ts';
 import { messageOf } from '../../../common/message-of.ts';
 import type { MaelstromNode } from '../../node.ts';
-import { type Run, removeEndedRuns, runDirectory } from '../../quirks/run-data.ts';
+import { nodeDirectory, removeEndedRuns } from '../../quirks/run-data.ts';
 
 export class PortRegistry {
   readonly #node: Pick<MaelstromNode, 'id' | 'nodeIds' | 'log'>;
-  readonly #run: Run;
+  readonly #runDirectory: string;
   readonly #basePort: number;
   #ownPort: number | null = null;
 
   /** @param basePort 0 if each node takes any free port */
-  constructor(node: Pick<MaelstromNode, 'id' | 'nodeIds' | 'log'>, run: Run, basePort: number) {
+  constructor(
+    node: Pick<MaelstromNode, 'id' | 'nodeIds' | 'log'>,
+    runDirectory: string,
+    basePort: number,
+  ) {
     this.#node = node;
-    this.#run = run;
+    this.#runDirectory = runDirectory;
     this.#basePort = basePort;
   }
 
@@ -58,7 +61,7 @@ export class PortRegistry {
   }
 
   #fileOf(node: string): string {
-    return join(runDirectory(this.#run), fileName(node), 'port');
+    return join(nodeDirectory(this.#runDirectory, node), 'port');
   }
 }
 

@@ -89,7 +89,7 @@ test('lin-kv survives malformed input and writes only protocol messages to stdou
 });
 
 test('untrusted input cannot inject terminal escapes or forge log lines', async () => {
-  const child = new Child(bin, longTimeoutFlags, {});
+  const child = new Child(bin, longTimeoutFlags, newRun());
   children.push(child);
   const name = 'n\x1b[2J\x9b\u202e\nforged';
   child.write(message({ type: 'init', msg_id: 1, node_id: name, node_ids: [name] }, 'c0'));

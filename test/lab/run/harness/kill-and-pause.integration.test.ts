@@ -115,7 +115,7 @@ test('three raftwright nodes with default settings survive kills, pauses and par
   const ended = await runHarnessUntil(linKv, flags, [], exercised(faultsPattern));
   assert.equal(ended.status, 0, ended.stdout);
   const log = readFileSync(join(resultsOf(ended), 'node-logs', 'n0.log'), 'utf8');
-  const [, data] = /data in (.*)\/n0\//.exec(log) ?? [];
+  const [, data] = /data in (.*)\/n0\n/.exec(log) ?? [];
   assert.ok(data !== undefined && !existsSync(data), `the harness removes the data: ${log}`);
   const results = JSON.parse(readFileSync(join(resultsOf(ended), 'results.json'), 'utf8'));
   assert.deepEqual(results.options.faults, ['partition', 'kill', 'pause']);
@@ -228,3 +228,17 @@ function isAlive(pid: number): boolean {
     return false;
   }
 }
+
+test("a run removes its nodes' temporary data, and that of a harness that was killed", async () => {
+  const TMPDIR = mkdtempSync(join(store, 'tmp-'));
+  const runs = (): string[] => readdirSync(join(TMPDIR, `raftwright-${process.geteuid?.()}`));
+  const args = ['test', '-w', 'lin-kv', '--bin', linKv, '--store', store, '--node-count', '1'];
+  const flags = ['--log-stderr', '--time-limit', `${hangMs / 1000}`];
+  const killed = new Child(raftwright, [...args, ...flags], { TMPDIR });
+  await killed.until(({ stdout }) => stdout.includes('leader in term'));
+  killed.process.kill('SIGKILL');
+  await killed.ended;
+  assert.equal(runs().length, 1);
+  await run(raftwright, [...args, '--time-limit', '0.1'], { TMPDIR });
+  assert.deepEqual(runs(), []);
+});

@@ -6,6 +6,7 @@ import { getHeapStatistics } from 'node:v8';
 import { type Folders, realFolders } from '../cluster/startup/folders.ts';
 import { lockHolderOf } from '../persistence/disk/node-disk.ts';
 import { type Disk, type DiskObserver, nodeDisk } from '../persistence/index.ts';
+import { incarnations } from '../raft/incarnation.ts';
 import { defaultSettings, type Settings } from '../raft/index.ts';
 import type { WarningCode } from './warnings.ts';
 
@@ -33,6 +34,11 @@ export interface Host extends Folders {
   /** Determines how long a log may grow in memory while snapshots fail: see snapshot-failures.ts. */
   readonly minSnapshotInterval: Pick<Settings, 'snapshotEntries' | 'snapshotBytes'>;
   heap(): { readonly usedBytes: number; readonly maxBytes: number };
+}
+
+/** Draws an incarnation number. It must not depend on the option `seed`, which may be the same at each start. */
+export function newIncarnation(host: Host): number {
+  return Number.parseInt(host.createId().slice(0, 8), 16) % incarnations;
 }
 
 export const realHost: Host = {

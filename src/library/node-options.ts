@@ -106,8 +106,7 @@ export interface NodeOptions<Command, Query, Result, Snapshot> {
   /** Receives events of this node, for your own logs and metrics. */
   readonly observer?: NodeObserver<NoInfer<Command>, NoInfer<Result>>;
   /**
-   * The clock and the random seed, for tests. Never fix the seed in production. Default: the real clock, and a
-   * new seed at each start.
+   * The clock, and the seed of the random timeouts, for tests. Default: the real clock, and a new seed at each start.
    */
   readonly clock?: Clock;
   readonly seed?: number;

@@ -4,7 +4,9 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { VirtualClock } from '../../src/lab/model/time/virtual-clock.ts';
 import { OperationError, startNode } from '../../src/library/index.ts';
-import { advanceUntilSettled, leaderOf, startSumCluster } from './cluster.ts';
+import { MemoryStore } from '../../src/persistence/index.ts';
+import { advanceUntilSettled, leaderOf, Sum, startSumCluster } from './cluster.ts';
+import { DurableCluster } from './durable-cluster.ts';
 
 test('commands and queries can be submitted to any node', async () => {
   const { clock, nodes } = await startSumCluster();
@@ -233,4 +235,15 @@ test('commands and results are copied, so mutating them does not affect the stat
   if (returned !== undefined) returned.title = 'changed by who was answered';
   assert.deepEqual(await advanceUntilSettled(clock, node.query()), [{ title: 'Ulysses' }]);
   assert.deepEqual(node.queryStale(), [{ title: 'Ulysses' }]);
+});
+
+test('a node that restarts with the same seed has a new incarnation', async (t) => {
+  const write = t.mock.method(MemoryStore.prototype, 'write');
+  const cluster = new DurableCluster({ machine: () => new Sum(), nodes: ['a'], seed: 1 });
+  for (const total of [1, 2]) {
+    await cluster.start('a');
+    assert.equal(await cluster.command('a'), total);
+  }
+  const written = JSON.stringify(write.mock.calls.map((call) => call.arguments));
+  assert.equal(new Set(written.match(/"life":\d+/g)).size, 2);
 });

@@ -40,7 +40,16 @@ export interface StartOptions<Command, Query, Result>
   readonly guard: Guard | null;
   readonly links: Omit<
     ConnectOptions<SessionCommand<Command>, SessionResult<Result>>,
-    'id' | 'guard' | 'clock' | 'seed' | 'receive' | 'lost' | 'alive' | 'measured' | 'isLeaderless'
+    | 'id'
+    | 'guard'
+    | 'clock'
+    | 'seed'
+    | 'incarnation'
+    | 'receive'
+    | 'lost'
+    | 'alive'
+    | 'measured'
+    | 'isLeaderless'
   >;
   /** False while the node should not receive priority-based leadership transfers. Default: true. */
   readonly mayLead?: () => boolean;
@@ -67,7 +76,7 @@ export async function startReplica<Command, Query, Result>(
     onStopped,
     ...rest
   } = options;
-  const { store, clock, seed, observer = {} } = rest;
+  const { store, clock, seed, incarnation, observer = {} } = rest;
   let replica: ClusterReplica<Command, Query, Result> | null = null;
   let connection: ReplicaConnection<Command, Result> | null = null;
   const join = async (log: StoredLog<unknown>): Promise<void> => {
@@ -78,6 +87,7 @@ export async function startReplica<Command, Query, Result>(
       id: node,
       clock,
       seed,
+      incarnation,
       receive(message) {
         if (admits(message)) replica?.receive(message);
       },

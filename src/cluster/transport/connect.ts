@@ -37,6 +37,8 @@ export interface ConnectOptions<Command, Result> {
   readonly relaying: boolean;
   readonly clock: Clock;
   readonly seed: number;
+  /** See `RaftOptions.incarnation`. */
+  readonly incarnation?: number | undefined;
   readonly format: BinaryFormat<Command, Result>;
   readonly receive: (message: PeerMessage<Command, Result>) => void;
   /**
@@ -78,7 +80,7 @@ export async function connect<Command, Result>(
   const { id, cluster, isDurable, network, clock, seed, format, receive } = options;
   const { guard, checkCommand, lost, alive, measured, onMalformed, onOutOfBand } = options;
   const random = createRandom(seed);
-  const incarnation = randomIncarnation(random);
+  const { incarnation = randomIncarnation(random) } = options;
   let relaying: RelayingTransport<PeerMessage<Command, Result>, TypedFields> | null = null;
   let direct: DirectTransport<PeerMessage<Command, Result>, TypedFields> | null = null;
   const measures = (peer: string): LinkMeasures | null => links.measures?.(peer) ?? null;

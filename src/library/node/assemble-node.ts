@@ -1,14 +1,13 @@
 /** Starts a node by wiring its state machine, log store and network to a Raft replica. */
 
 import { randomInt } from 'node:crypto';
-import { randomIncarnation } from '../../raft/incarnation.ts';
-import { asNodeId, createRandom } from '../../raft/index.ts';
+import { asNodeId } from '../../raft/index.ts';
 import { type Clock, defaultClock } from '../../replica/clock.ts';
 import { Controls } from '../admin/controls.ts';
 import { Backups } from '../backup/backups.ts';
 import { RestoreCheck } from '../divergence/restore-check.ts';
 import { withDefaults } from '../formats.ts';
-import type { Host } from '../host.ts';
+import { type Host, newIncarnation } from '../host.ts';
 import { createInstruments } from '../instruments.ts';
 import { InitialState } from '../machine/initial-state.ts';
 import { newMachine } from '../machine/new-machine.ts';
@@ -106,7 +105,7 @@ export async function startNodeOn<Command, Query, Result, Snapshot>(
       return supervisor.replica.replica?.isStalled ?? false;
     },
   });
-  admin = createAdminServices(host, options, machine, supervisor, clock, seed);
+  admin = createAdminServices(host, options, machine, supervisor, clock);
   return new RaftNode<Command, Query, Result>(id, {
     ...admin,
     lifecycle: supervisor,
@@ -144,7 +143,6 @@ function createAdminServices<Query>(
   machine: AnyTextMachine<Query>,
   supervisor: NodeSupervisor<Query>,
   clock: Clock,
-  seed: number,
 ): AdminServices<Query> {
   const { id, timeoutMs, machineVersion = 0 } = options;
   const { replica, ending } = supervisor;
@@ -155,7 +153,7 @@ function createAdminServices<Query>(
       replica,
       clock,
       timeoutMs,
-      incarnation: randomIncarnation(createRandom(seed)),
+      incarnation: newIncarnation(host),
       isStopped: () => ending.hasBegun,
       haltReason: () => ending.reason,
       changeMembership: (...change) =>

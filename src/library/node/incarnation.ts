@@ -10,14 +10,13 @@ import type { Connection } from '../../cluster/transport/index.ts';
 import { Shutdown } from '../../common/shutdown.ts';
 import { FileStore, type LogStore } from '../../persistence/index.ts';
 import { withLoadStep } from '../../persistence/with-load-methods.ts';
-import { randomIncarnation } from '../../raft/incarnation.ts';
-import { createRandom, type RaftView } from '../../raft/index.ts';
+import type { RaftView } from '../../raft/index.ts';
 import { type Clock, joinObservers, type Observer, type PeerMessage } from '../../replica/index.ts';
 import { initializedLog, isCampaignWithBackup } from '../backup/starting-state.ts';
 import { MachineChecks } from '../divergence/machine-checks.ts';
 import type { RestoreCheck } from '../divergence/restore-check.ts';
 import type { NodeFormats } from '../formats.ts';
-import type { Host } from '../host.ts';
+import { type Host, newIncarnation } from '../host.ts';
 import type { Instruments } from '../instruments.ts';
 import { CommandVersions } from '../machine/command-versions.ts';
 import type { InitialState } from '../machine/initial-state.ts';
@@ -69,7 +68,6 @@ export interface SharedNodeParts<Query> {
 }
 
 export interface IncarnationOptions<Query> extends SharedNodeParts<Query> {
-  /** The random seed. It determines the replica's session ID, so it must differ between incarnations. */
   readonly seed: number;
   /** The path of the backup to restore if the log is empty, or null. */
   readonly backup: string | null;
@@ -98,15 +96,17 @@ export class Incarnation<Query> {
   /** Resolves when the replica has stopped. */
   readonly stopped: Promise<void>;
   readonly #options: IncarnationOptions<Query>;
+  readonly #number: number;
   readonly #snapshots: SnapshotGate;
   #core: RaftView | null = null;
   #store: ClosableLogStore | null = null;
   #onStopped = (): void => {};
 
   constructor(options: IncarnationOptions<Query>) {
-    const { host, node, seed, initialState, warnings, directory, instruments, clock } = options;
+    const { host, node, initialState, warnings, directory, instruments, clock } = options;
     const { id, machineVersion: version = 0, observer } = node;
     this.#options = options;
+    this.#number = newIncarnation(host);
     this.stopped = new Promise((resolve) => {
       this.#onStopped = resolve;
     });
@@ -133,7 +133,7 @@ export class Incarnation<Query> {
       version,
       initialState,
       checks,
-      incarnation: randomIncarnation(createRandom(seed)),
+      incarnation: this.#number,
       onInternalCommand,
     });
     const snapshots = new SnapshotGate({
@@ -202,6 +202,7 @@ export class Incarnation<Query> {
       first: nodes,
       guard,
       seed,
+      incarnation: this.#number,
       clock,
       settings: { ...settingsWithin(network, node.settings), leaseReads, staggerSnapshots: true },
       machine: registry,

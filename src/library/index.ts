@@ -56,6 +56,12 @@ export type { NodeMetrics } from './instruments.ts';
 export type { LoggedCommand } from './machine/logged-command.ts';
 export type { Text } from './machine/text.ts';
 export type { NodeObserver, NodeOptions, Storage } from './node-options.ts';
-export { type Asking, type NodeStatus, type OperationOptions, RaftNode } from './raft-node.ts';
+export {
+  type Asking,
+  type BackupOptions,
+  type NodeStatus,
+  type OperationOptions,
+  RaftNode,
+} from './raft-node.ts';
 export type { CorruptionEvent } from './repair/corruption-event.ts';
 export { startNode } from './start-node.ts';

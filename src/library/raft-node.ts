@@ -36,7 +36,18 @@ export interface OperationOptions {
   readonly timeoutMs?: number;
 }
 
+/** The options of `RaftNode.backup`. */
+export interface BackupOptions extends OperationOptions {
+  /**
+   * Whether to write this node's own state, which may lack commands, and only to a new file. That needs no leader, and
+   * works on a stopped node. Default: true if the node has stopped because its state is wrong or `apply` has thrown.
+   */
+  readonly stale?: boolean;
+}
+
 const noOptions: OperationOptions = {};
+const operationOptionKinds = { timeoutMs: 'number' } as const;
+const backupOptionKinds = { ...operationOptionKinds, stale: 'boolean' } as const;
 
 /** The argument list of `query`. The query may be omitted if its type includes undefined. */
 export type Asking<Query> = undefined extends Query
@@ -59,6 +70,7 @@ interface NodeLifecycle<Query> {
   readonly wrongState: string | null;
   readonly commandVersion: number;
   readonly appliedIndex: number;
+  readonly hasMachineFailed: boolean;
   whenReady(): Promise<boolean>;
   stop(): void;
 }
@@ -69,7 +81,10 @@ export interface NodeParts<Command, Query, Result> {
   /** Queries this node's copy of the machine. */
   readonly answer: (query: Query) => Text;
   readonly formats: Pick<NodeFormats<Command, Result, unknown>, 'command' | 'result'>;
-  readonly backups: { write(path: string, limits: TimeLimits): Promise<Outcome<unknown>> };
+  readonly backups: {
+    write(path: string, limits: TimeLimits): Promise<Outcome<unknown>>;
+    writeStale(path: string): Promise<void>;
+  };
   readonly controls: Pick<Controls, 'ask'>;
   readonly warnings: () => readonly string[];
   readonly corruption: () => CorruptionEvent | null;
@@ -200,11 +215,11 @@ export class RaftNode<Command, Query, Result> {
     return this.#parts.lifecycle.operations.submit({ kind: 'query', query }, limits);
   }
 
-  #limitsOf(options: OperationOptions | undefined): TimeLimits {
+  #limitsOf(options: OperationOptions | undefined, kinds = operationOptionKinds): TimeLimits {
     if (options !== undefined) {
       if (typeof options !== 'object')
         throw new TypeError('options must be an object: { timeoutMs }');
-      checkOptionalOptions('an operation', options, { timeoutMs: 'number' });
+      checkOptionalOptions('an operation', options, kinds);
     }
     const { timeoutMs = this.#parts.timeoutMs } = options ?? noOptions;
     if (timeoutMs !== undefined) checkTimeout(timeoutMs);
@@ -318,18 +333,17 @@ export class RaftNode<Command, Query, Result> {
    *
    * The file replaces one of the same name when it is complete and durable.
    *
-   * A node that has stopped after a divergence, or because `apply` threw, writes its last state instead, and only to a
-   * new file: see docs/library/checks.md.
-   *
    * @param options `timeoutMs` applies to capturing the state, not to writing the file
    * @throws OperationError when no leader confirms the state in time, or this node stops
    * @throws Error when the file cannot be written
    */
-  async backup(path: string, options: OperationOptions = {}): Promise<void> {
+  async backup(path: string, options: BackupOptions = {}): Promise<void> {
     if (typeof path !== 'string' || path === '') {
       throw new TypeError(`backup path must be a non-empty string, got ${describeValue(path)}`);
     }
-    const limits = this.#limitsOf(options);
+    const limits = this.#limitsOf(options, backupOptionKinds);
+    if (options.stale ?? this.#parts.lifecycle.hasMachineFailed)
+      return this.#parts.backups.writeStale(path);
     const { pending } = this.#parts.lifecycle.operations;
     pending.begin();
     this.#resultOf(await this.#parts.backups.write(path, limits).finally(() => pending.end()));

@@ -192,7 +192,7 @@ for (const [name, source] of Object.entries(sources)) {
       host: realHost,
       machineVersion: 0,
       cluster: '',
-      lastState: () => null,
+      localMachine: () => null,
       appliedIndex: () => 0,
     };
     const backups = new Backups({ ...options, operations: { submit } as never });

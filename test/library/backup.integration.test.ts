@@ -417,7 +417,7 @@ test('a backup in progress starts over when the node installs a snapshot from th
     },
     machineVersion: 0,
     cluster: 'a',
-    lastState: () => null,
+    localMachine: () => null,
     appliedIndex: () => 0,
   });
   assert.equal((await backups.write(path, { timeoutMs: 1000, limitMs: 1000 })).kind, 'done');

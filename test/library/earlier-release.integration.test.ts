@@ -299,3 +299,18 @@ for (const wrong of ['0.8.0', 'this version']) {
     assert.equal(await cluster.nodeOf('b').query('sum', longTimeout), 1);
   });
 }
+
+test('a node without machineVersion that keeps the local time in its state opens its log of 0.8.0', async (t) => {
+  const stamped = (now: number) => ({
+    machine: () => {
+      const sum = new Sum();
+      return Object.assign(sum, { snapshot: () => sum.total && sum.total + now });
+    },
+  });
+  const cluster = new TcpCluster(t, () => stamped(0.25), ['a']);
+  cluster.library = latest;
+  await cluster.bootstrap(1);
+  await new Promise<void>((resolve) => eventLoopClock.after(7000, resolve));
+  cluster.library = current;
+  assert.equal(await (await cluster.start('a', stamped(0.5))).query('sum', longTimeout), 1);
+});

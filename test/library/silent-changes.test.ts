@@ -1,4 +1,4 @@
-/** Without `machineVersion`: a wrong state that no result contradicts is told from that of a later program. */
+/** A wrong state that no result contradicts is told from that of a later program. */
 
 import assert from 'node:assert/strict';
 import { cpSync } from 'node:fs';
@@ -60,6 +60,14 @@ for (const [change, [before, after]] of Object.entries(changes)) {
     await assert.rejects(cluster.query('a'), /snapshot values of a differ/);
     await cluster.start('a');
     assert.deepEqual(await cluster.query('a'), expected);
+  });
+}
+
+for (const [name, before] of Object.entries({ first: {}, higher: { machineVersion: 1 } })) {
+  test(`a changed fee is detected although the deployment has a ${name} machineVersion`, async () => {
+    const cluster = await running(account(10), before);
+    await cluster.start('a', { machine: account(50), machineVersion: 2 });
+    await assert.rejects(cluster.query('a'), /snapshot values of a differ/);
   });
 }
 
@@ -127,7 +135,30 @@ const counter = (added = {}) =>
 
 type Wrapped = { readonly rows: number[] };
 
+type Row = { readonly [name: string]: unknown };
+
+const rowsOf = (create: (id: number) => unknown, migrate = (row: Row): unknown => row) =>
+  machineOf<unknown[]>(
+    [],
+    (rows, id) => rows.push(create(id)),
+    (rows) => rows.map((row) => migrate(row as Row)),
+  );
+
 const correctDeployments: typeof changes = {
+  'fills in a default for each record when it restores': [
+    rowsOf((id) => ({ id })),
+    rowsOf(
+      (id) => ({ id }),
+      (row) => ({ note: '', ...row }),
+    ),
+  ],
+  'renames a property of each record': [
+    rowsOf((id) => ({ id, nr: id })),
+    rowsOf(
+      (id) => ({ id, number: id }),
+      ({ id }) => ({ id, number: id }),
+    ),
+  ],
   'adds a property to the state and to the results': [counter(), counter({ unit: 'kg' })],
   'removes a property from the results and the initial state': [counter({ unit: 'kg' }), counter()],
   'moves the items of its snapshot into a property': [
@@ -141,12 +172,17 @@ const correctDeployments: typeof changes = {
 };
 
 for (const [change, [before, after]] of Object.entries(correctDeployments)) {
-  for (const snapshotEntries of [7, 1000]) {
-    test(`no node stops if a deployment ${change}, with a snapshot every ${snapshotEntries} entries`, async () => {
+  for (const [snapshotEntries, version] of [
+    [7, 0],
+    [1000, 0],
+    [7, 1],
+    [1000, 1],
+  ] as const) {
+    test(`no node stops if a deployment ${change}, with a snapshot every ${snapshotEntries} entries, from version ${version}`, async () => {
       const settings = { snapshotEntries };
-      const cluster = await running(before, { settings });
+      const cluster = await running(before, { settings, ...(version && { machineVersion: 1 }) });
       for (const id of 'abcabc') {
-        await cluster.start(id, { machine: after });
+        await cluster.start(id, { machine: after, ...(version && { machineVersion: 2 }) });
         await cluster.command(id);
         await cluster.clock.advance(7000);
       }
@@ -154,6 +190,19 @@ for (const [change, [before, after]] of Object.entries(correctDeployments)) {
     });
   }
 }
+
+test('no node stops if a new machineVersion changes the type of a value in each record', async () => {
+  const cluster = await running(
+    rowsOf((id) => ({ id })),
+    { machineVersion: 1 },
+  );
+  const machine = rowsOf(
+    (id) => ({ id: `#${id}` }),
+    ({ id }) => ({ id: typeof id === 'number' ? `#${id}` : id }),
+  );
+  await cluster.start('abc', { machine, machineVersion: 2 });
+  assert.equal(await cluster.command('a'), 13);
+});
 
 test('a local time in the state stops no node once the voters have differed in it', async () => {
   const clocks = new Map([...'abc'].map((id, at) => [id, at + 1]));

@@ -47,8 +47,8 @@ const runningIn = (cluster: DurableCluster): string[] =>
 
 async function backupOf(cluster: DurableCluster, id: string): Promise<string> {
   const path = join(temporaryDirectory(), 'backup');
-  await cluster.node(id).stop();
-  await cluster.node(id).backup(path);
+  const node = cluster.node(id);
+  await node.backup(path, node.status().haltReason === null ? { stale: true } : {});
   return path;
 }
 
@@ -106,7 +106,27 @@ test('a node that stops at a restart applies its whole log first, so that its ba
   assert.deepEqual(new Set(reported), new Set([1, -1]), 'later results reach no observer');
 });
 
-test('a single diverged node with wrong snapshots is replaced', async () => {
+test('if restarted nodes cannot reproduce their results, the one that still runs gives its state', async () => {
+  let day = 1;
+  const cluster = new DurableCluster({ machine: orders(() => day) });
+  await cluster.start('abc');
+  for (const command of [1, 2, 3, 4, -1]) await cluster.command('a', command);
+  await cluster.clock.advance(2000);
+  day = 2;
+  await cluster.start('ab');
+  await cluster.clock.advance(10_000);
+  assert.match(`${cluster.node('a').status().haltReason}`, /state is wrong/);
+  assert.deepEqual(await stateAfter(await backupOf(cluster, 'c'), fixed), [[4, 1]]);
+});
+
+test('a node that has not replayed its log writes no stale backup', async () => {
+  const cluster = await diverged({});
+  for (const id of 'bc') await cluster.node(id).stop();
+  await cluster.start('a');
+  await assert.rejects(backupOf(cluster, 'a'), /has not replayed its log/);
+});
+
+test('a node that has run another program than the others, and has wrong snapshots, is replaced', async () => {
   const cluster = new DurableCluster({ machine: fixed, settings: { snapshotEntries: 5 } });
   await cluster.start('ab');
   await cluster.start('c', { machine: buggy });
@@ -120,12 +140,11 @@ test('a single diverged node with wrong snapshots is replaced', async () => {
   assert.deepEqual(await cluster.query('d'), await cluster.query('a'));
 });
 
-test('a stopped node does not replace an existing backup', async () => {
+test('a stale backup does not replace an existing file', async () => {
   const cluster = await diverged({});
   const path = join(temporaryDirectory(), 'nightly');
   writeFileSync(path, 'good');
-  await cluster.node('a').stop();
-  await assert.rejects(cluster.node('a').backup(path), /a stopped node replaces no file/);
+  await assert.rejects(cluster.node('a').backup(path, { stale: true }), /replaces no file/);
   assert.equal(readFileSync(path, 'utf8'), 'good');
 });
 

@@ -2,7 +2,6 @@
 
 import { basename, dirname, resolve } from 'node:path';
 import { OpenParts, SnapshotAbortedError } from '../../machine/snapshot-parts.ts';
-import { asLogIndex } from '../../raft/index.ts';
 import type { Outcome } from '../../replica/index.ts';
 import type { Host } from '../host.ts';
 import type { AnyTextMachine } from '../machine/text-machine.ts';
@@ -14,8 +13,8 @@ import { writeBackup } from './backup-writing.ts';
 export interface BackupsOptions<Query> {
   readonly host: Host;
   readonly operations: Pick<Operations<Query>, 'submit'>;
-  /** Returns the machine if the node has stopped, but its state may still be saved. */
-  readonly lastState: () => AnyTextMachine<Query> | null;
+  /** Returns null until the machine has applied the log with which the node started. */
+  readonly localMachine: () => AnyTextMachine<Query> | null;
   readonly machineVersion: number;
   readonly cluster: string;
   /** The index of the last command that the machine has applied. */
@@ -41,8 +40,6 @@ export class Backups<Query> {
    * @throws Error when the file cannot be written
    */
   async write(path: string, limits: TimeLimits): Promise<Outcome<unknown>> {
-    const machine = this.#options.lastState();
-    if (machine !== null) return this.#writeLastState(resolve(path), machine);
     const writing = this.#write(resolve(path), limits);
     this.#running.add(writing);
     try {
@@ -52,15 +49,23 @@ export class Backups<Query> {
     }
   }
 
-  /** No leader confirms this state, and it may be wrong. So it must not replace a regular backup. */
-  async #writeLastState(path: string, machine: AnyTextMachine<Query>): Promise<Outcome<unknown>> {
-    const { host, machineVersion, cluster, appliedIndex } = this.#options;
-    if ((await host.namesIn(dirname(path))).includes(basename(path)))
-      throw new Error(`cannot write the backup ${path}: a stopped node replaces no file`);
-    const index = asLogIndex(appliedIndex());
-    const parts = rechunk(snapshotOf(machine));
-    await writeBackup(host, path, { machineVersion, index, cluster }, parts);
-    return { kind: 'done', result: null, index };
+  /**
+   * Writes this node's own state, also after the node has stopped. No leader confirms that state, and it may be wrong, so
+   * it must not replace a regular backup.
+   *
+   * @throws Error when the file exists or cannot be written, or the node has no state yet
+   */
+  async writeStale(path: string): Promise<void> {
+    const { host, machineVersion, cluster, appliedIndex, localMachine } = this.#options;
+    const file = resolve(path);
+    const refusal = (reason: string) => new Error(`cannot write the backup ${file}: ${reason}`);
+    if ((await host.namesIn(dirname(file))).includes(basename(file)))
+      throw refusal('a stale backup replaces no file');
+    const machine = localMachine();
+    if (machine === null) throw refusal('this node has not replayed its log. Use another node');
+    const header = { machineVersion, index: appliedIndex(), cluster };
+    const parts = new OpenParts(snapshotOf(machine));
+    await writeBackup(host, file, header, rechunk(parts)).finally(() => parts.return());
   }
 
   async #write(path: string, limits: TimeLimits): Promise<Outcome<unknown>> {

@@ -6,7 +6,7 @@
  * leader, whose results the clients have received. A node whose own report is refuted by the reference must not serve.
  *
  * The reference depends only on the log, so all nodes find the same one, also in a replay. It never refutes itself, so
- * a disagreement never stops all running nodes.
+ * the node that has logged it keeps running.
  */
 
 /** A null report stands for one that the node could not compute. */

@@ -26,11 +26,15 @@ export type Fingerprint = readonly [names: number, values: number];
 /** Matches strings that look like base64 or hex. They are not hashed, because equal values may be encoded differently. */
 const encodedBytes = /[\w+/-]{24}/;
 
+const types = ['number', 'string', 'object', 'array', 'boolean', 'bigint'];
+
 export interface Summary {
   readonly fingerprint: Fingerprint;
   readonly digest: Digest;
   /** The number of values at any depth, including those that are not hashed. */
   readonly size: number;
+  /** A hash of how many values of each type each property has. */
+  readonly shape: number;
 }
 
 /** The value of a snapshot, which may be JSON in a string or byte array. Undefined for other strings and bytes. */
@@ -49,8 +53,11 @@ export function summaryOf(snapshot: unknown): Summary | null {
   const builder = new DigestBuilder();
   const total = builder.count(totalName);
   let size = 0;
+  let shape = 0;
   const visit = (value: unknown, name: number, field: Field, depth: number): boolean => {
     if (depth > maxJsonDepth || ++size > maxVisits) return false;
+    shape =
+      (shape + mix(mix(name) + types.indexOf(Array.isArray(value) ? 'array' : typeof value))) | 0;
     if (typeof value !== 'object' || value === null) {
       const hash = hashOfScalar(value);
       const term = hash === null ? 0 : mix(mix(name) ^ hash);
@@ -75,7 +82,7 @@ export function summaryOf(snapshot: unknown): Summary | null {
   const root = contentOf(snapshot);
   if (root === undefined || !visit(root, rootName, builder.count(rootName), 0)) return null;
   const hashOfNames = [...names].reduce((sum, name) => (sum + mix(name)) | 0, 0);
-  return { fingerprint: [hashOfNames, total.hash], digest: builder.digest, size };
+  return { fingerprint: [hashOfNames, total.hash], digest: builder.digest, size, shape };
 }
 
 /** Whether a value is a plain object, including one from another realm, such as a `vm` context. */

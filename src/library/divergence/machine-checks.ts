@@ -48,8 +48,6 @@ export class MachineChecks {
   readonly states: StateCheck;
   /** Why this node must stop; null while its state is not known to be wrong. */
   wrongState: string | null = null;
-  /** Whether this node has found that its own or another node's state is wrong. */
-  hasFoundDivergence = false;
   /** Whether the replay has reached the last state that the stored log records; null if it records none. */
   matchesLog: boolean | null = null;
   readonly #options: MachineChecksOptions;
@@ -131,7 +129,8 @@ export class MachineChecks {
         const own = states.checkpoint?.own;
         if (isReplayed && own) this.matchesLog ||= states.evidence.agree(own, report);
         this.#addReport(states, command, report, isReplayed);
-        return states.onReported();
+        states.onReported();
+        return this.#clearIfAgreed();
       }
     }
   }
@@ -189,13 +188,17 @@ export class MachineChecks {
       this.wrongState = `${divergence?.message}. ${advice}`;
       warnings.raise('RAFTWRIGHT_STATE_WRONG', this.wrongState);
     }
-    if (divergence !== null) {
-      this.hasFoundDivergence ||= divergence.isConclusive === true;
-      if (!isReplayed || divergence.nodes.includes(id)) this.#report(divergence);
-    } else if (check === (this.states as object) && isComplete(checkpoint)) {
-      this.#reported = '';
-      warnings.clear('RAFTWRIGHT_STATES_DIFFER');
-    }
+    if (divergence !== null && (!isReplayed || divergence.nodes.includes(id)))
+      this.#report(divergence);
+  }
+
+  /** Ends the warning once all voters have reported, and their states do not differ. */
+  #clearIfAgreed(): void {
+    const { id, warnings } = this.#options;
+    const { checkpoint, evidence } = this.states;
+    if (!checkpoint || !isComplete(checkpoint) || divergenceOf(checkpoint, evidence, id)) return;
+    this.#reported = '';
+    warnings.clear('RAFTWRIGHT_STATES_DIFFER');
   }
 
   #report(divergence: Divergence): void {

@@ -26,6 +26,8 @@ export interface RestoreCheckOptions {
   readonly machine: Machine;
   readonly createMachine: () => Machine;
   readonly format: Format<unknown>;
+  /** With `machineVersion`, states are compared exactly, so even a property that `restore` adds sets `mayDiffer`. */
+  readonly hasVersion: boolean;
 }
 
 export class RestoreCheck {
@@ -104,6 +106,7 @@ export class RestoreCheck {
 
   #isReproduced(given: Buffer, outcome: Buffer): boolean {
     if (given.equals(outcome)) return true;
+    if (this.#options.hasVersion && this.#differ(given, outcome)) return false;
     // A summary exists only for a value that is readable and not circular.
     const [before, after] = [this.#decode(given), this.#decode(outcome)];
     return summaryOf(before) !== null && isKept(contentOf(before), contentOf(after));

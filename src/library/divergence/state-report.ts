@@ -9,12 +9,12 @@ import { createHash } from 'node:crypto';
 import { withoutIdentitySuffix } from '../../machine/object-identity.ts';
 import type { Format } from '../formats.ts';
 import type { Evidence } from './checkpoint.ts';
-import { contradict, type Digest, isExtendedBy } from './digest.ts';
+import { type Digest, isExtendedBy, totalName } from './digest.ts';
 import { type Fingerprint, summaryOf } from './fingerprint.ts';
 
 /** The field names are stored in logs and snapshots. */
 export interface StateReport {
-  /** The version of the node's machine; 0 for none. Only states of one version are comparable. */
+  /** The version of the node's machine; 0 for none. */
   readonly version: number;
   /** The hash of the encoded sessions and snapshot. */
   readonly hash: string;
@@ -22,10 +22,14 @@ export interface StateReport {
   readonly state: Fingerprint | null;
   /** The same values by property. Also null in the logs of 0.8.0 and earlier. */
   readonly digest: Digest | null;
+  /** See `Summary.shape`. Null whenever `digest` is. */
+  readonly shape: number | null;
   /** The number of properties in all command results since the previous checkpoint of the states; null if unknown. */
   readonly resultProperties: number | null;
   /** Whether the values may differ from those of other nodes without a bug: see `RestoreCheck.mayDiffer`. */
   readonly isRestored: boolean;
+  /** Set in the logs of 0.6.0 and 0.7.0, which have no checkpoints of results. */
+  readonly predatesResults?: true;
 }
 
 export const stateEvidence: Evidence<StateReport> = {
@@ -41,19 +45,30 @@ export const stateEvidence: Evidence<StateReport> = {
 };
 
 function isRefutedBy(reference: StateReport, report: StateReport, isUnanimous: boolean): boolean {
-  if (reference.version !== report.version || !reference.state || !report.state) return false;
-  if (reference.state[1] === report.state[1]) return false;
+  if (!reference.state || !report.state || reference.state[1] === report.state[1]) return false;
+  const hasSameNames = reference.state[0] === report.state[0];
+  // A new version may have another format, but `restore` could not recognize one with the same shape.
+  if (reference.version !== report.version)
+    return isUnanimous && hasSameNames && reference.shape === report.shape;
   // `machineVersion` promises that both nodes run the same code.
   if (report.version > 0) return true;
-  // Otherwise one of them may run a later program, which adds properties.
+  // Otherwise one of them may run a later program, with other properties.
   if (!reference.digest || !report.digest)
-    return isUnanimous && reference.state[0] === report.state[0];
-  // That program may have further properties in its results, but must then have all values of the other's state.
+    return isUnanimous && hasSameNames && reference.predatesResults === true;
+  // If it has added properties to its results, it must have all values of the other's state.
   const added =
     (report.resultProperties ?? Number.NaN) - (reference.resultProperties ?? Number.NaN);
   if (added > 0 && !isExtendedBy(reference.digest, report.digest)) return true;
   if (added < 0 && !isExtendedBy(report.digest, reference.digest)) return true;
-  return isUnanimous && contradict(reference.digest, report.digest);
+  return isUnanimous && hasChangedField(reference.digest, report.digest, hasSameNames);
+}
+
+/** Whether a property occurs equally often in both digests, but with other values. */
+function hasChangedField(a: Digest, b: Digest, hasSameNames: boolean): boolean {
+  const fields = a.filter(([name]) => hasSameNames || name !== totalName);
+  return fields.some(([name, count, hash]) =>
+    b.some((other) => other[0] === name && other[1] === count && other[2] !== hash),
+  );
 }
 
 /** The maximum size of a state that is hashed. Hashing a larger state would block the node for too long. */
@@ -85,7 +100,7 @@ export function comparedParts(source: Iterable<Uint8Array>): Uint8Array[] {
 export function hashState(
   parts: readonly Uint8Array[],
   format: Format<unknown>,
-): Pick<StateReport, 'hash' | 'state' | 'digest'> {
+): Pick<StateReport, 'hash' | 'state' | 'digest' | 'shape'> {
   const hash = createHash('sha256');
   for (const part of parts) hash.update(withoutIdentitySuffix(part));
   const summary = summaryOf(format.decode(Buffer.concat(parts.slice(1))));
@@ -93,5 +108,6 @@ export function hashState(
     hash: hash.digest('hex').slice(0, 16),
     state: summary?.fingerprint ?? null,
     digest: summary?.digest ?? null,
+    shape: summary?.shape ?? null,
   };
 }

@@ -71,8 +71,10 @@ export function parseInternalCommand(text: Text): InternalCommand {
   const isRestored = fields['isRestored'] === true;
   const resultProperties =
     (fields['resultProperties'] ?? null) === null ? null : count(fields, 'resultProperties');
-  const report = { version, hash, state, digest, resultProperties, isRestored };
-  return { kind, node, index: count(fields, 'index'), ...report };
+  const shape = Number.isInteger(fields['shape']) ? Number(fields['shape']) : null;
+  const report = { version, hash, state, digest, shape, resultProperties, isRestored };
+  const origin = fields['results'] ? { predatesResults: true as const } : {};
+  return { kind, node, index: count(fields, 'index'), ...report, ...origin };
 }
 
 function isIntegers(value: unknown, length: number): boolean {

@@ -40,10 +40,16 @@ export async function startNodeOn<Command, Query, Result, Snapshot>(
   const created = newMachine(options.machine, formats);
   const warnings = new Warnings((code, message) => host.warn(code, `node ${id}: ${message}`));
   const format = formats.snapshot;
+  const hasVersion = machineVersion > 0;
   const restoreCheck =
     options.compareStates === false
       ? null
-      : new RestoreCheck({ machine: created.machine, createMachine: options.machine, format });
+      : new RestoreCheck({
+          machine: created.machine,
+          createMachine: options.machine,
+          format,
+          hasVersion,
+        });
   const initialState = new InitialState({
     ...created,
     node: options,
@@ -55,7 +61,7 @@ export async function startNodeOn<Command, Query, Result, Snapshot>(
   const machine = new TextMachine({
     machine: created.machine,
     formats,
-    hasVersion: machineVersion > 0,
+    hasVersion,
     restoreCheck,
     onApplied: observer.onCommand
       ? (command, result) => {
@@ -165,7 +171,7 @@ function createAdminServices<Query>(
     backups: new Backups({
       host,
       operations: supervisor.operations,
-      lastState: () => (supervisor.hasLastState ? machine : null),
+      localMachine: () => (supervisor.hasState ? machine : null),
       machineVersion,
       cluster: clusterOf(options),
       appliedIndex: () => supervisor.appliedIndex,

@@ -149,14 +149,15 @@ export class NodeSupervisor<Query> {
     return this.incarnation?.checks?.objection ?? null;
   }
 
-  /**
-   * Whether the node has stopped after a failure of its machine or of another node's, with a state that a backup may
-   * save. The cluster may have no quorum any more, and with the storage `'memory'`, no other copy.
-   */
-  get hasLastState(): boolean {
+  /** Whether the machine has applied the log with which the node started. */
+  get hasState(): boolean {
+    return this.incarnation?.registry.isReplayOver === true && this.recovery.hasState;
+  }
+
+  /** Whether the node has stopped because its state is wrong, or `apply` has thrown. */
+  get hasMachineFailed(): boolean {
     const { registry, checks } = this.incarnation ?? {};
-    if (!this.ending.hasBegun || !registry?.isReplayOver) return false;
-    return registry.isApplying || checks?.hasFoundDivergence === true;
+    return this.ending.hasBegun && Boolean(registry?.isApplying || checks?.wrongState);
   }
 
   /** The library's additional readiness checks. Each value is the reason for failure, or null if the check passes. */

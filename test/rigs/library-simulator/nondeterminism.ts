@@ -81,7 +81,7 @@ function saveLastStates({ world, servers }: Cluster): LastStates {
   for (const server of servers) {
     server.expectedFailure = /state is wrong/;
     server.beforeExit = (node) =>
-      node.backup(path).then(
+      node.backup(path, { stale: true }).then(
         () => void indices.set(server, node.status().appliedIndex),
         () => {},
       );

@@ -17,6 +17,7 @@ import {
 import { type Divergence, divergenceOf } from './divergence.ts';
 import { ResultCheck, type SavedResults } from './result-check.ts';
 import { type SavedStates, StateCheck, type StateCheckOptions } from './state-check.ts';
+import { hasSameValues } from './state-report.ts';
 
 const page = 'docs/library/checks.md';
 
@@ -127,7 +128,7 @@ export class MachineChecks {
       case 'state': {
         const { kind: _, node: __, index: ___, ...report } = command;
         const own = states.checkpoint?.own;
-        if (isReplayed && own) this.matchesLog ||= states.evidence.agree(own, report);
+        if (isReplayed && own) this.matchesLog ||= hasSameValues(own, report);
         this.#addReport(states, command, report, isReplayed);
         states.onReported();
         return this.#clearIfAgreed();

@@ -34,7 +34,7 @@ export interface StateReport {
 
 export const stateEvidence: Evidence<StateReport> = {
   subject: 'snapshot values',
-  agree: (a, b) => a.version === b.version && `${a.state ?? a.hash}` === `${b.state ?? b.hash}`,
+  agree: (a, b) => a.version === b.version && hasSameValues(a, b),
   refutes(reference, report, voterCount) {
     const exact = reference.filter(({ isRestored }) => !isRestored);
     if (2 * reference.length <= voterCount || exact.length === 0 || report.isRestored) return false;
@@ -43,6 +43,10 @@ export const stateEvidence: Evidence<StateReport> = {
   differ: (a, b) => a.version === b.version && a.hash !== b.hash,
   hashOf: ({ hash }) => hash,
 };
+
+export function hasSameValues(a: StateReport, b: StateReport): boolean {
+  return a.hash === b.hash || (a.state !== null && `${a.state}` === `${b.state}`);
+}
 
 function isRefutedBy(reference: StateReport, report: StateReport, isUnanimous: boolean): boolean {
   if (!reference.state || !report.state || reference.state[1] === report.state[1]) return false;

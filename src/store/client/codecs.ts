@@ -44,8 +44,8 @@ export const text: Codec<string> = {
 export const bytes: Codec<Uint8Array> = { encode: (value) => value, decode: (value) => value };
 
 /**
- * Stores plain data as JSON. A value that would change, such as a Date or an integer above 2^53 that another program
- * has stored, makes the call throw. Decoded values are not validated against `Value`.
+ * Stores plain data as JSON. A value that would change, such as a Date, makes the call throw. An integer that a number
+ * would round is read as a bigint, and can be written back. Decoded values are not validated against `Value`.
  *
  * @throws TypeError if it is called with an argument
  */

@@ -19,7 +19,9 @@ test('the text codec refuses bytes that are not UTF-8, and keeps a byte order ma
 test('json() refuses a value that would change, at any depth', () => {
   const changing = [Infinity, NaN, undefined, 1n, Symbol(), () => {}, new Date(), new Set([1])];
   const objects = [Buffer.of(1), new (class User {})(), new URL('a:b'), { toJSON: () => 1 }];
-  for (const part of [...changing, ...objects]) {
+  const arrays = ['a'.match(/a/), new (class Stack extends Array {})()];
+  const hidden = [{ [Symbol()]: 1 }, Object.defineProperty({}, 'id', { value: 1 })];
+  for (const part of [...changing, ...objects, ...arrays, ...hidden]) {
     for (const value of [part, [part], { deep: [{ part }] }])
       assert.throws(() => codec.encode(value), /^TypeError: JSON cannot represent/);
   }
@@ -29,15 +31,22 @@ test('json() refuses a value that would change, at any depth', () => {
 
 test('json() keeps plain data, including large numbers and objects of another realm', () => {
   const shared = { a: [] };
-  const numbers = [2 ** 53, -(2 ** 63), 1e21, 1e308, 0.1 + 0.2, 5e-324];
+  const numbers = [-0, 2 ** 53, -(2 ** 63), 1e21, 1e308, 0.1 + 0.2, 5e-324];
   const value = [shared, shared, {}, null, '\ud83d', '"12345678901234567891\\', ...numbers];
   assert.deepEqual(codec.decode(codec.encode(value)), value);
   assert.deepEqual(codec.decode(codec.encode(runInNewContext('({ a: [1] })'))), { a: [1] });
 });
 
-test('json() refuses to read a number that it would round to another integer', () => {
-  for (const stored of ['9007199254740993', '{"id":-12345678901234567891}', '["\\"",1e999]'])
-    assert.throws(() => codec.decode(Buffer.from(stored)), /^RangeError: .*text codec/);
+test('json() reads an integer that a number would round as a bigint, and writes it back', () => {
+  const stored = '{"host":"12345678901234567891","ids":[9007199254740993,-12345678901234567891,7]}';
+  const value = codec.decode(Buffer.from(stored));
+  const ids = [9007199254740993n, -12345678901234567891n, 7];
+  assert.deepEqual(value, { host: '12345678901234567891', ids });
+  assert.equal(codec.encode(value).toString(), stored);
+});
+
+test('json() refuses to read a number that would become infinite', () => {
+  assert.throws(() => codec.decode(Buffer.from('["\\"",1e999]')), /^RangeError: .*text codec/);
 });
 
 test('every key is read as a string that names the same key', () => {

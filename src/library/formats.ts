@@ -1,7 +1,7 @@
 /** The serialization formats of a state machine's commands, results and snapshots. The default is JSON. */
 
 import { messageOf } from '../common/message-of.ts';
-import { encodeSnapshot, type SnapshotFormat } from '../machine/encoded-snapshots.ts';
+import type { SnapshotFormat } from '../machine/encoded-snapshots.ts';
 import { jsonFormat, stringFormatOf } from '../machine/json-format.ts';
 import { asText, bytesOf, emptyText, stringAsText, stringOf, type Text } from './machine/text.ts';
 
@@ -102,7 +102,7 @@ function snapshotFormatOf<T>(custom: Format<T> | undefined): Format<T> {
   };
   const { isDivisible } = format;
   return {
-    encode: explain('written', (value: T) => encodeSnapshot(format, value)),
+    encode: explain('written', (value: T) => format.encode(value)),
     decode: explain('read', (data: Uint8Array) => format.decode(data)),
     // Some formats can encode a snapshot lazily in parts, while the state machine applies further commands.
     ...(format.encodeParts === undefined

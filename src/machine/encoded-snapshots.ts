@@ -7,8 +7,6 @@ import { bufferingAssembler, OpenParts } from './snapshot-parts.ts';
 export interface SnapshotFormat<Snapshot> {
   /** Serializes a snapshot, or any other value that this format is used for. */
   encode(snapshot: Snapshot): Uint8Array;
-  /** Used instead of `encode` for a snapshot, which must also preserve that an object occurs in several places. */
-  encodeSnapshot?(snapshot: Snapshot): Uint8Array;
   /**
    * Like `encode`, but produces the bytes lazily, in chunks. Commands are applied between chunks, and must not affect
    * the later ones. If the node abandons the iterator, it calls `return`.
@@ -29,11 +27,17 @@ export interface SnapshotFormat<Snapshot> {
   readonly isDivisible?: boolean;
 }
 
-export function encodeSnapshot<Snapshot>(
+/**
+ * Adds the members that a node uses instead of `encode` and `decode`. They are not enumerable, so that in a copy such as
+ * `{ ...format, decode }`, they do not bypass the program's own function.
+ */
+export function withShortcuts<Snapshot>(
   format: SnapshotFormat<Snapshot>,
-  snapshot: Snapshot,
-): Uint8Array {
-  return format.encodeSnapshot?.(snapshot) ?? format.encode(snapshot);
+  shortcuts: Omit<SnapshotFormat<Snapshot>, 'encode' | 'decode'>,
+): SnapshotFormat<Snapshot> {
+  for (const [name, value] of Object.entries(shortcuts))
+    Object.defineProperty(format, name, { value, writable: true, configurable: true });
+  return format;
 }
 
 /** Wraps a machine so that its snapshots are bytes. Commands, queries and results do not change. */
@@ -67,7 +71,7 @@ export class EncodedSnapshots<Command, Query, Result, Snapshot>
   }
 
   snapshot(): Uint8Array {
-    return encodeSnapshot(this.#format, this.#machine.snapshot());
+    return this.#format.encode(this.#machine.snapshot());
   }
 
   snapshotParts(): Iterable<Uint8Array> {
@@ -75,7 +79,7 @@ export class EncodedSnapshots<Command, Query, Result, Snapshot>
     const parts = format.isDivisible === true ? this.#machine.snapshotParts?.() : undefined;
     if (parts !== undefined) return new OpenParts(encodeEach(parts, format));
     const snapshot = this.#machine.snapshot();
-    return format.encodeParts?.(snapshot) ?? [encodeSnapshot(format, snapshot)];
+    return format.encodeParts?.(snapshot) ?? [format.encode(snapshot)];
   }
 
   restore(snapshot: Uint8Array): void {

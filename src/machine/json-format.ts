@@ -5,10 +5,10 @@
  */
 
 import { isUint8Array } from '../common/realm.ts';
-import type { SnapshotFormat } from './encoded-snapshots.ts';
+import { type SnapshotFormat, withShortcuts } from './encoded-snapshots.ts';
 import { type Json, parseJson } from './json.ts';
 import { checkJsonValue } from './json-problem.ts';
-import { containersIn, identitySuffix, restoreIdentities } from './object-identity.ts';
+import { applySuffix, copySuffix, Outline, snapshotSuffix } from './object-identity.ts';
 
 const encoder = new TextEncoder();
 const decoder = new TextDecoder('utf-8', { fatal: true });
@@ -23,30 +23,28 @@ const decoder = new TextDecoder('utf-8', { fatal: true });
 export function jsonFormat<T>(parse: (value: Json) => T): SnapshotFormat<T> {
   const strings: StringFormat<T> = {
     encode(value) {
-      checkJsonValue(value);
-      return withStringLimit(() => JSON.stringify(value));
+      const outline = new Outline();
+      checkJsonValue(value, { outline });
+      return withStringLimit(() => JSON.stringify(value) + copySuffix(outline));
     },
     decode(text) {
-      const value = parseJson(text);
-      restoreIdentities([value], text);
-      return parse(value);
+      const values: [Json] = [parseJson(text)];
+      applySuffix(values, text);
+      return parse(values[0]);
     },
   };
-  const encode = (value: T): Uint8Array => encoder.encode(strings.encode(value));
+  const encode = (value: T): Uint8Array => {
+    const outline = new Outline();
+    checkJsonValue(value, { outline, isSnapshot: true });
+    const suffix = [...snapshotSuffix(outline.containers, outline.negativeZeros)];
+    return withStringLimit(() => encoder.encode(JSON.stringify(value) + suffix.join('')));
+  };
   const decode = (data: Uint8Array): T => strings.decode(decodeString(data));
   stringFormats.set(encode, strings).set(decode, strings);
-  return {
-    encode,
-    encodeSnapshot(value) {
-      const text = strings.encode(value);
-      const suffix = [...identitySuffix(containersIn([value]))];
-      return withStringLimit(() => encoder.encode(text + suffix.join('')));
-    },
-    decode,
-  };
+  return { encode, decode };
 }
 
-/** A format without its last step, the conversion to UTF-8. */
+/** The form of `jsonFormat` for commands and results. It omits the conversion to UTF-8, and copies a shared object. */
 export interface StringFormat<T> {
   encode(value: T): string;
   decode(text: string): T;
@@ -92,11 +90,13 @@ function tooLongError(cause?: unknown): RangeError {
 const copyOf = (bytes: Uint8Array): Uint8Array => Uint8Array.prototype.slice.call(bytes);
 
 /** A pass-through format for byte arrays. It copies them, so that a state machine never shares a mutable buffer. */
-export const bytesFormat: SnapshotFormat<Uint8Array> = {
-  encode(value) {
-    if (isUint8Array(value)) return copyOf(value);
-    throw new TypeError('bytesFormat can only encode a Uint8Array');
+export const bytesFormat: SnapshotFormat<Uint8Array> = withShortcuts(
+  {
+    encode(value) {
+      if (isUint8Array(value)) return copyOf(value);
+      throw new TypeError('bytesFormat can only encode a Uint8Array');
+    },
+    decode: copyOf,
   },
-  decode: copyOf,
-  isDivisible: true,
-};
+  { isDivisible: true },
+);

@@ -5,8 +5,9 @@
  * replicated state, and nodes of consecutive versions compare them.
  */
 
-import { hasPlainPrototype } from '../common/realm.ts';
+import { describeLostProperty, isPlainContainer } from '../common/plain-data.ts';
 import { ExactNumber, maxJsonDepth } from './json.ts';
+import type { Outline } from './object-identity.ts';
 
 /** A value that JSON cannot represent. The path is built only on the way back from it, which keeps the search fast. */
 interface Problem {
@@ -17,37 +18,56 @@ interface Problem {
 
 const tooDeep = `nested more than ${maxJsonDepth} levels deep`;
 
+/** What a search collects and rejects, in addition to its usual checks. */
+interface Search {
+  readonly outline?: Outline;
+  /** Whether to reject getters and setters. A restored snapshot would hold their last values, and never update them. */
+  readonly isSnapshot?: boolean;
+}
+
 /**
  * Describes the first part of `value` that would not survive a JSON round trip, with its path and a suggested fix.
  * Returns null if there is none. For example, `JSON.stringify` omits undefined properties, and writes NaN as null, a
- * Map as {} and a Date as a string.
- *
- * Two changes are allowed: -0 becomes 0, and an object without a prototype gets one.
+ * Map as {} and a Date as a string. What a suffix preserves is allowed: see object-identity.ts.
  */
 export function findJsonProblem(value: unknown): string | null {
-  const problem = problemIn(value, 0);
-  if (problem === null) return null;
-  const { path, what, advice } = problem;
-  return `${(what === tooDeep ? path.slice(0, 60) : path) || 'it'} is ${what}: ${advice}`;
+  const problem = problemIn(value, 0, {});
+  return problem && describe(problem);
 }
 
 /** @throws TypeError with the result of `findJsonProblem` */
-export function checkJsonValue(value: unknown): void {
-  const problem = findJsonProblem(value);
-  if (problem !== null) throw new TypeError(`JSON cannot represent this value: ${problem}`);
+export function checkJsonValue(value: unknown, search: Search = {}): void {
+  reject(problemIn(value, 0, search));
 }
 
-function problemIn(value: unknown, depth: number): Problem | null {
+/** Checks an object or array of a snapshot for properties that a copy lacks. It does not check their values. */
+export function checkOwnProperties(container: object): void {
+  const problem = problemOfProperties(container, true);
+  reject(problem && within('a part of it', problem));
+}
+
+function reject(problem: Problem | null): void {
+  if (problem !== null)
+    throw new TypeError(`JSON cannot represent this value: ${describe(problem)}`);
+}
+
+function describe({ path, what, advice }: Problem): string {
+  return `${(what === tooDeep ? path.slice(0, 60) : path) || 'it'} is ${what}: ${advice}`;
+}
+
+function problemIn(value: unknown, depth: number, search: Search): Problem | null {
   switch (typeof value) {
     case 'string':
     case 'boolean':
       return null;
     case 'number':
+      if (value === 0) search.outline?.addZero(value);
       return Number.isFinite(value)
         ? null
         : problemOf(`${value}`, 'JSON supports only finite numbers');
     case 'object':
-      return value === null || value instanceof ExactNumber ? null : problemInObject(value, depth);
+      if (value === null || value instanceof ExactNumber) return null;
+      return problemInObject(value, depth, search);
     case 'undefined':
       return problemOf('undefined', depth === 0 ? 'use null' : 'leave it out, or use null');
     case 'bigint':
@@ -57,25 +77,42 @@ function problemIn(value: unknown, depth: number): Problem | null {
   }
 }
 
-function problemInObject(value: object, depth: number): Problem | null {
+function problemInObject(value: object, depth: number, search: Search): Problem | null {
   if (depth >= maxJsonDepth) return problemOf(tooDeep, 'is there a circular reference?');
+  if (!isPlainContainer(value)) return problemOf(...describeInstance(value));
+  if (typeof (value as { toJSON?: unknown }).toJSON === 'function') {
+    return problemOf('an object with a toJSON method', 'pass the result of toJSON() instead');
+  }
+  const ownProblem = problemOfProperties(value, search.isSnapshot === true);
+  if (ownProblem !== null) return ownProblem;
+  search.outline?.containers.push(value);
   if (Array.isArray(value)) {
     for (let at = 0; at < value.length; at++) {
-      const problem = problemIn(value[at], depth + 1);
+      const problem = problemIn(value[at], depth + 1, search);
       if (problem !== null) return within(`[${at}]`, problem);
     }
     return null;
   }
-  if (!hasPlainPrototype(value)) return problemOf(...describeInstance(value));
-  if (typeof (value as { toJSON?: unknown }).toJSON === 'function') {
-    return problemOf('an object with a toJSON method', 'pass the result of toJSON() instead');
-  }
-  if (Object.getOwnPropertySymbols(value).length > 0) {
-    return problemOf('an object with a symbol key', 'JSON keys must be strings');
-  }
   for (const name of Object.keys(value)) {
-    const problem = problemIn(Reflect.get(value, name), depth + 1);
+    const problem = problemIn(Reflect.get(value, name), depth + 1, search);
     if (problem !== null) return within(`.${name}`, problem);
+  }
+  return null;
+}
+
+function problemOfProperties(container: object, isSnapshot: boolean): Problem | null {
+  const lost = describeLostProperty(container);
+  if (Array.isArray(container))
+    return lost === null ? null : problemOf(lost, 'use [...array] to keep only its elements');
+  if (lost !== null) {
+    const isSymbol = lost.endsWith('symbol key');
+    return problemOf(lost, isSymbol ? 'JSON keys must be strings' : 'use { ...object } to omit it');
+  }
+  if (!isSnapshot) return null;
+  for (const name of Object.keys(container)) {
+    if (Object.getOwnPropertyDescriptor(container, name)?.writable !== undefined) continue;
+    const what = `an object with the getter or setter ${JSON.stringify(name)}`;
+    return problemOf(what, 'use { ...object } to store its current value');
   }
   return null;
 }

@@ -1,16 +1,11 @@
 /** A format for snapshots of any size: newline-delimited JSON in UTF-8, one item per line. */
 
-import { hasPlainPrototype } from '../common/realm.ts';
-import type { SnapshotFormat } from './encoded-snapshots.ts';
+import { isPlainContainer } from '../common/plain-data.ts';
+import { type SnapshotFormat, withShortcuts } from './encoded-snapshots.ts';
 import { type Json, maxJsonDepth, parseJson } from './json.ts';
-import { checkJsonValue } from './json-problem.ts';
+import { checkJsonValue, checkOwnProperties } from './json-problem.ts';
 import type { Assembler } from './machine.ts';
-import {
-  type Container,
-  identitySuffix,
-  isContainer,
-  restoreIdentities,
-} from './object-identity.ts';
+import { applySuffix, isContainer, Outline, snapshotSuffix } from './object-identity.ts';
 import { concatBytes } from './snapshot-parts.ts';
 
 const newline = 0x0a;
@@ -44,39 +39,41 @@ export function immutableLinesFormat<Snapshot>(
 
 interface Capture {
   readonly copies: readonly unknown[];
-  /** The objects and arrays that were copied, in the order in which they open. */
-  readonly originals: readonly Container[];
+  /** Lists the originals, not the copies. */
+  readonly outline: Outline;
 }
 
 /** Copies the plain objects and arrays of the items. */
 function capture(items: Iterable<unknown>): Capture {
-  const originals: Container[] = [];
+  const outline = new Outline();
   const copyOf = (value: unknown, item: unknown, depth: number): unknown => {
+    if (value === 0) outline.addZero(value);
     if (!isContainer(value)) return value;
     if (depth === maxJsonDepth) checkJsonValue(item); // throws, because the item is too deep or circular
-    if (!Array.isArray(value) && !hasPlainPrototype(value)) return value;
-    originals.push(value);
+    if (!isPlainContainer(value)) return value;
+    outline.containers.push(value);
     if (Array.isArray(value)) return value.map((element) => copyOf(element, item, depth + 1));
     const copy = { ...value };
     for (const key in copy) {
-      if (typeof copy[key] === 'object') copy[key] = copyOf(copy[key], item, depth + 1);
+      const member = copy[key];
+      if (member === 0 || typeof member === 'object') copy[key] = copyOf(member, item, depth + 1);
     }
     return copy;
   };
   const copyItem = (item: unknown): unknown => copyOf(item, item, 0);
   // `map` takes half the time of `Array.from`, during which the node is blocked.
   const copies = Array.isArray(items) ? items.map(copyItem) : Array.from(items, copyItem);
-  return { copies, originals };
+  return { copies, outline };
 }
 
-function* partsOfCapture({ copies, originals }: Capture): Iterable<string> {
-  yield* partsOf(checked(copies));
-  yield* identitySuffix(originals);
+function* partsOfCapture({ copies, outline }: Capture): Iterable<string> {
+  yield* partsOf(checked(copies, checkJsonValue));
+  yield* snapshotSuffix(checked(outline.containers, checkOwnProperties), outline.negativeZeros);
 }
 
-function* checked(items: readonly unknown[]): Iterable<unknown> {
+function* checked<T>(items: readonly T[], check: (item: T) => void): Iterable<T> {
   for (const item of items) {
-    checkJsonValue(item);
+    check(item);
     yield item;
   }
 }
@@ -116,14 +113,13 @@ function formatOf<Snapshot>(
       add: (part) => lines.add(part),
       finish() {
         lines.finish();
-        restoreIdentities(items, lastLine);
+        applySuffix(items, lastLine);
         return fromItems(items);
       },
     };
   }
-  return {
+  const format: SnapshotFormat<Snapshot> = {
     encode: (snapshot) => concatBytes([...encodeParts(snapshot)]),
-    encodeParts,
     decode(data) {
       const decoding = decodeParts();
       for (let at = 0; at < data.length; at += lengthPerPart) {
@@ -131,8 +127,8 @@ function formatOf<Snapshot>(
       }
       return decoding.finish();
     },
-    decodeParts,
   };
+  return withShortcuts(format, { encodeParts, decodeParts });
 }
 
 /** Decodes a byte stream into lines incrementally, because a whole snapshot may exceed V8's maximum string length. */

@@ -8,6 +8,7 @@
 import { readLeb128, writeLeb128 } from '../common/leb128.ts';
 import { TransientMap } from '../common/transient-map.ts';
 import type { SnapshotFormat } from './encoded-snapshots.ts';
+import { stringFormatOf } from './json-format.ts';
 
 const encoder = new TextEncoder();
 
@@ -45,6 +46,8 @@ export function encodeSessions<Result>(
   machine: Uint8Array,
   format: SnapshotFormat<Result>,
 ): Uint8Array {
+  // Nodes may differ in which objects their results share, so write each occurrence as a copy.
+  const strings = stringFormatOf(format);
   const writer = new Writer(machine.length);
   writer.bytes(encoder.encode(magic));
   writer.number(state.nextSession);
@@ -59,7 +62,9 @@ export function encodeSessions<Result>(
     for (const [sequence, { result, appliedAt }] of results) {
       writer.number(sequence);
       writer.number(appliedAt);
-      writer.lengthPrefixed(format.encode(result));
+      writer.lengthPrefixed(
+        strings ? encoder.encode(strings.encode(result)) : format.encode(result),
+      );
     }
   }
   writer.bytes(machine);

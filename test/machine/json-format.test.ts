@@ -12,6 +12,7 @@ const serializable: readonly unknown[] = [
   null,
   true,
   0,
+  -0,
   -1.5e300,
   Number.MAX_SAFE_INTEGER + 1,
   '',
@@ -55,6 +56,7 @@ const invalidValues: readonly [value: unknown, fault: RegExp][] = [
   [{ p: new Point() }, /^\.p is an instance of Point: use plain data/],
   [new Array(2), /^\[0\] is undefined/],
   [{ [Symbol('x')]: 1 }, /a symbol key/],
+  ['a'.match(/a/), /^it is an array with the property "groups": use \[\.\.\.array\]/],
   [{ toJSON: () => 1 }, /a toJSON/],
   [circular, /nested more than 500 levels deep: is there a circular reference\?/],
 ];

@@ -208,17 +208,6 @@ fuzz<unknown>({
       assert.ok(error instanceof TypeError, String(error));
       return;
     }
-    // -0 is the only number that is accepted but not preserved.
-    assert.deepEqual(format.decode(bytes), withoutNegativeZero(value));
+    assert.deepEqual(format.decode(bytes), value);
   },
 });
-
-function withoutNegativeZero(value: unknown): unknown {
-  if (Object.is(value, -0)) return 0;
-  if (Array.isArray(value)) return value.map(withoutNegativeZero);
-  if (typeof value !== 'object' || value === null) return value;
-  if (Object.getPrototypeOf(value) !== Object.prototype) return value;
-  return Object.fromEntries(
-    Object.entries(value).map(([name, part]) => [name, withoutNegativeZero(part)]),
-  );
-}

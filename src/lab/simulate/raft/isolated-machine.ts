@@ -3,19 +3,14 @@
  * clients or the checks, and `apply` gets the machine version.
  */
 
+import { messageOf } from '../../../common/message-of.ts';
 import { isDate, isMap, isSet, isUint8Array } from '../../../common/realm.ts';
 import { EncodedSnapshots, type SnapshotFormat } from '../../../machine/encoded-snapshots.ts';
 import { ExactNumber } from '../../../machine/json.ts';
-import { bytesFormat } from '../../../machine/json-format.ts';
+import { bytesFormat, jsonFormat } from '../../../machine/json-format.ts';
 import { findJsonProblem } from '../../../machine/json-problem.ts';
 import type { Assembler, StateMachine } from '../../../machine/machine.ts';
-import {
-  containersIn,
-  identitySuffix,
-  restoreIdentities,
-} from '../../../machine/object-identity.ts';
 import { concatBytes } from '../../../machine/snapshot-parts.ts';
-import { isSameValue } from '../../check/invariants/same-value.ts';
 
 export interface UserMachineOptions<Command, Query, Result, Snapshot> {
   /** Creates a state machine in its initial state. */
@@ -98,25 +93,19 @@ function defaultFormatOf<S>(machine: StateMachine<never, never, unknown, S>): Sn
   if (machine.snapshotParts !== undefined && isUint8Array(machine.snapshot())) {
     return bytesFormat as SnapshotFormat<unknown> as SnapshotFormat<S>;
   }
+  const json = jsonFormat((value) => value as S);
   return {
     encode(snapshot) {
       if (isUint8Array(snapshot)) return concatBytes([Uint8Array.of(bytesTag), snapshot]);
-      const text = JSON.stringify(snapshot);
-      if (text === undefined || !isSameValue(JSON.parse(text), snapshot)) {
+      try {
+        return concatBytes([Uint8Array.of(jsonTag), json.encode(snapshot)]);
+      } catch (cause) {
         throw new TypeError(
-          'snapshotFormat is required for a snapshot that is neither bytes nor a JSON value',
+          `snapshotFormat is required for a snapshot that is neither bytes nor a JSON value: ${messageOf(cause)}`,
+          { cause },
         );
       }
-      const suffix = [...identitySuffix(containersIn([snapshot]))].join('');
-      return concatBytes([Uint8Array.of(jsonTag), new TextEncoder().encode(text + suffix)]);
     },
-    decode(data) {
-      const content = data.slice(1);
-      if (data[0] === bytesTag) return content as S;
-      const text = new TextDecoder().decode(content);
-      const snapshot: S = JSON.parse(text);
-      restoreIdentities([snapshot], text);
-      return snapshot;
-    },
+    decode: (data) => (data[0] === bytesTag ? (data.slice(1) as S) : json.decode(data.subarray(1))),
   };
 }

@@ -54,6 +54,7 @@ single-member cluster at http://127.0.0.1:2379 with its data in ./raftwright.dat
   --self-signed-cert-validity N  validity of self-signed certificates, in years (1)
   --client-crl-file F, --peer-crl-file F     certificate revocation lists
   --peer-cert-allowed-cn NAMES   common names allowed in peer certificates
+  --peer-skip-client-san-verification        do not compare a peer's certificate with its source address
   --tls-min-version V, --tls-max-version V   TLS1.2 or TLS1.3 (both are enabled)
   --cipher-suites NAMES          TLS 1.2 cipher suites, by their Go names
   --auth-token jwt,sign-method=M,priv-key=F,pub-key=F,ttl=D

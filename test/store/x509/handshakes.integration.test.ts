@@ -40,8 +40,7 @@ function settingsOf(
   { cert = '', key = '', ca, crl = '' }: ReturnType<typeof saveFiles>,
 ) {
   const flags = flagsOf(side, { certFile: cert, keyFile: key }, ca);
-  const checks = [`--${side}-crl-file=${crl}`, '--peer-skip-client-san-verification=false'];
-  return readCertificates(filesOf(side, [...flags, ...checks]));
+  return readCertificates(filesOf(side, [...flags, `--${side}-crl-file=${crl}`]));
 }
 
 /** Waits for the outcome of a connection. Resolves to `ok`, or to a description of the failure. */

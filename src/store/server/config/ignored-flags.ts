@@ -89,7 +89,8 @@ export const featureGates: { readonly [name: string]: { flag: string } | { reaso
   StopGRPCServiceOnDefrag: { reason: engine },
   TxnModeWriteWithSharedBuffer: { reason: engine },
   SetMemberLocalAddr: {
-    reason: 'the operating system chooses the source address of peer connections',
+    reason:
+      "the operating system chooses the source address of peer connections, which a member's certificate must cover",
   },
   FastLeaseKeepAlive: { reason: 'the store has only one lease renewal mechanism' },
   PriorityRequest: { reason: 'lease expiry is never queued behind client requests' },

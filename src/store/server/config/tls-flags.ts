@@ -106,16 +106,13 @@ function peerTlsOf(
   // Load a peer certificate even if all URLs are http: when TLS is rolled out, every member needs its certificate
   // before the first member switches to https.
   if (pair === null && !peerUrls.some(isSecure)) return null;
-  const skipFlag = 'peer-skip-client-san-verification';
-  const isStrict = rawFlags.has(skipFlag) && !rawFlags.isOn(skipFlag);
+  const checksClientAddress = !rawFlags.isOn('peer-skip-client-san-verification');
   return {
     ...files,
     clientPair,
     trustsSystem: ca === null,
     requiresClientCert: ca !== null || rawFlags.isOn('peer-client-cert-auth'),
-    // Without a CA file, the public CAs are trusted. The host name must then be checked, because anyone can get a
-    // certificate from a public CA, but only for a host that they control.
-    rules: { ...rules, checksServerHost: isStrict || ca === null, checksClientAddress: isStrict },
+    rules: { ...rules, checksServerHost: true, checksClientAddress },
   };
 }
 

@@ -17,14 +17,13 @@ import type { Problem } from '../log/problems.ts';
 import type { CertificateUse } from './certificate-uses.ts';
 import { nameFailure } from './checks.ts';
 
-/** Severity, worst first. A host mismatch may be tolerated for years, so it must not hide another problem. */
+/** Severity, worst first. Clients may tolerate a host mismatch for years, so it must not hide another problem. */
 const ranks = {
   invalid: 0,
   refused: 1,
   soon: 2,
   likelyRefused: 3,
   clientHost: 4,
-  peerHost: 5,
 } as const;
 
 interface Finding {
@@ -223,6 +222,7 @@ function signingProblems(use: CertificateUse): Finding[] {
 
 function hostProblems(use: CertificateUse): Finding[] {
   const { side, files, cert, chain, urls } = use;
+  if (side === 'peer' && !files.rules.checksServerHost) return [];
   const [leaf] = chain;
   const hosts = urls
     .filter((url) => url.startsWith('https:'))
@@ -232,14 +232,13 @@ function hostProblems(use: CertificateUse): Finding[] {
   const missing = [...new Set(hosts)].filter((host) => !matchesHost(leaf.names, host)).join(', ');
   if (missing === '') return [];
   const flag = setting(side === 'peer' ? 'initial-advertise-peer-urls' : 'advertise-client-urls');
-  const members = files.rules.checksServerHost ? 'Members refuse it' : 'Members accept it anyway';
-  const effect = side === 'peer' ? members : 'Clients that check it refuse it';
+  const effect = side === 'peer' ? 'Members refuse it' : 'Clients that check it refuse it';
   const problem = {
     what: 'a certificate does not match the advertised host',
     cause: `${cert} is for ${hostsOf(leaf)}, and not for ${missing}. ${effect}`,
     remedy: phrase`correct ${flag}, or ${replacementRemedy(use, cert, `one with ${missing} among its subject alternative names`)}`,
   };
-  return [{ file: cert, rank: side === 'peer' ? ranks.peerHost : ranks.clientHost, problem }];
+  return [{ file: cert, rank: side === 'peer' ? ranks.likelyRefused : ranks.clientHost, problem }];
 }
 
 export const unusableCrlProblem = ({ message }: Error): Problem => ({

@@ -43,7 +43,8 @@ function saveFile(name: string, contents: string | Buffer): string {
 const root = new TestCa();
 const intermediate = new TestCa(root);
 const good = root.issue('good', { names: 'IP:127.0.0.1,DNS:*.db.example' });
-const bad = root.issue('bad', { names: 'IP:192.0.2.1' });
+const bad = root.issue('bad');
+const elsewhere = root.issue('elsewhere', { names: 'IP:192.0.2.1' });
 const fromIntermediate = intermediate.issue('below');
 const chained = {
   key: fromIntermediate.key,
@@ -198,7 +199,7 @@ test('only client certificates for an allowed host are accepted, also with the s
     '--client-cert-allowed-hostname=other,A.db.example',
   ]);
   assert.ok(await call(good));
-  for (const each of [bad, bad, {}]) assert.equal(await call(each), null);
+  for (const each of [elsewhere, elsewhere, {}]) assert.equal(await call(each), null);
   assert.match(textOf('client-tls:host'), /but for IP Address:192.0.2.1/);
 });
 
@@ -249,7 +250,6 @@ for (const [flag, refusal] of [
   [`--peer-crl-file=${saveFile('peers.crl', crlWithBad)}`, /is revoked.*--peer-crl-file/],
   ['--peer-cert-allowed-cn=other,good', /not allowed: "bad".*--peer-cert-allowed-cn/],
   ['--peer-cert-allowed-hostname=a.db.example', /no host that.*--peer-cert-allowed-hostname/],
-  ['--peer-skip-client-san-verification=false', /not for the \w+ 127.0.0.1.*a certificate for/],
 ] as const) {
   test(`members verify certificates on both inbound and outbound peer connections: ${flag.split('=', 1)}`, async () => {
     const strict = member(good, flag);
@@ -259,8 +259,15 @@ for (const [flag, refusal] of [
   });
 }
 
-test('by default, members do not compare certificates with addresses', async () => {
-  assert.equal(await outcome(member(bad), member(bad)), 'welcome');
+test('by default, members compare certificates with addresses on inbound and outbound connections', async () => {
+  assert.match(await outcome(member(elsewhere), member(good)), /not for the address.*--peer-skip/);
+  assert.match(await outcome(member(good), member(elsewhere)), /not for the host 127.0.0.1/);
+});
+
+test('--peer-skip-client-san-verification applies only to inbound connections, as in etcd', async () => {
+  const lenient = member(good, '--peer-skip-client-san-verification');
+  assert.equal(await outcome(member(elsewhere), lenient), 'welcome');
+  assert.match(await outcome(lenient, member(elsewhere)), /not for the host 127.0.0.1/);
 });
 
 test('a member can use a separate certificate for outbound peer connections', async () => {
@@ -278,14 +285,15 @@ test('without a peer CA, a dialling member needs no certificate, and verifies th
   const anonymous = readCertificates(peerTls);
   const without = '--peer-trusted-ca-file=';
   assert.equal(await outcome(anonymous, member(good, without)), 'welcome');
-  assert.match(await outcome(anonymous, member(bad, without)), /not for the host/);
+  assert.match(await outcome(anonymous, member(elsewhere, without)), /not for the host/);
   assert.match(await outcome(anonymous, member(fromIntermediate, without)), /not trusted/);
   assert.match(await outcome(anonymous, member(good)), /has no certificate/);
 });
 
 test('a member sends SNI for host names, but not for IP addresses', async (t) => {
   const names: unknown[] = [];
-  const server = createServer(good, (socket) => {
+  const certificate = root.issue('named', { names: 'IP:127.0.0.1,DNS:localhost' });
+  const server = createServer(certificate, (socket) => {
     names.push((socket as { readonly servername?: unknown }).servername);
     socket.destroy();
   });

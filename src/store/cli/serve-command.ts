@@ -60,7 +60,7 @@ single-member cluster at http://127.0.0.1:2379 with its data in ./raftwright.dat
   --auth-token jwt,sign-method=M,priv-key=F,pub-key=F,ttl=D
                                  issue JWTs, which every member with the key accepts (simple)
   --auth-token-ttl SECONDS       how long a simple token is valid after its last use (300)
-  --cors ORIGINS                 origins allowed to use the JSON gateway (*)
+  --cors ORIGINS                 other origins whose web pages may use the JSON gateway, or * (none)
   --host-whitelist HOSTS         Host headers allowed in HTTP requests without TLS (*)
   --enable-grpc-gateway=false    disable the JSON gateway and the web page
   --heartbeat-interval MS, --election-timeout MS

@@ -6,18 +6,16 @@ import type { MemberFlags } from '../server/config/flags.ts';
 
 /** @throws FlagError if a client could bypass authentication by acting as a member */
 export function embeddedFlags(flags: MemberFlags, embedding: Embedding): MemberFlags {
-  const { writtenFlags, hasListen, rootPassword, guardsPeerPort } = embedding;
+  const { hasListen, rootPassword, guardsPeerPort } = embedding;
   if (guardsPeerPort && admitsClientsAsPeers(flags)) {
     throw new FlagError(
       "with tls and a password, the peer port must tell members from clients, or any client's certificate could copy all data. " +
         "List the common names of the members' certificates, as in flags: ['--peer-cert-allowed-cn=member']",
     );
   }
-  const origins = writtenFlags.includes('cors') ? flags.http.origins : new Set<string>();
   return {
     ...flags,
     isForOwnClient: !hasListen,
-    http: { ...flags.http, origins, distrustsHostNames: true },
     ...(rootPassword !== null && { rootPassword }),
   };
 }

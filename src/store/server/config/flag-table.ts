@@ -62,7 +62,8 @@ export const defaults = {
   'auth-token': 'simple',
   'auth-token-ttl': '300',
   'bcrypt-cost': '10',
-  cors: '*',
+  // etcd's default of * lets every web page use the store.
+  cors: '',
   'host-whitelist': '*',
 
   'snapshot-count': '100000',

@@ -10,21 +10,16 @@ export interface HttpFlags {
   readonly origins: ReadonlySet<string> | null;
   /** The allowed Host headers of plaintext requests, normalized by `hostNameOf`. Null allows all. */
   readonly hosts: ReadonlySet<string> | null;
-  /**
-   * Whether a plaintext page counts as the store's own only at an IP address, at localhost, or at a name in `hosts`. Any
-   * other name may belong to a site that has pointed it at the store (DNS rebinding).
-   */
-  readonly distrustsHostNames: boolean;
   /** Whether to serve the JSON gateway, and the web page that depends on it. */
   readonly hasGateway: boolean;
 }
 
 /** @throws FlagError for a malformed origin */
 export function httpFlagsOf(rawFlags: RawFlags): HttpFlags {
+  const [origins, hosts] = [rawFlags.list('cors'), rawFlags.list('host-whitelist')];
   return {
-    origins: allowlistOf(rawFlags.list('cors'), originOf),
-    hosts: allowlistOf(rawFlags.list('host-whitelist'), hostNameOf),
-    distrustsHostNames: false,
+    origins: allowlistOf(origins, originOf),
+    hosts: hosts.length === 0 ? null : allowlistOf(hosts, hostNameOf),
     hasGateway: rawFlags.isOn('enable-grpc-gateway'),
   };
 }
@@ -32,8 +27,7 @@ export function httpFlagsOf(rawFlags: RawFlags): HttpFlags {
 const allowlistOf = (
   list: readonly string[],
   normalize: (text: string) => string,
-): Set<string> | null =>
-  list.length === 0 || list.includes('*') ? null : new Set(list.map(normalize));
+): Set<string> | null => (list.includes('*') ? null : new Set(list.map(normalize)));
 
 /** A host in lower case, without its port, and without the brackets and the zone of IPv6. */
 export function hostNameOf(host: string): string {

@@ -59,9 +59,12 @@ function isSameOrigin(origin: string, exchange: HttpExchange): boolean {
   return URL.canParse(origin) && new URL(origin).host === exchange.header('host')?.toLowerCase();
 }
 
-/** Whether the request names a host that another site may control: see `HttpFlags.distrustsHostNames`. */
-function mayBeRebound({ distrustsHostNames, hosts }: HttpFlags, exchange: HttpExchange): boolean {
-  if (!distrustsHostNames || exchange.isEncrypted) return false;
+/**
+ * Whether the request names a host that another site may have pointed at the store (DNS rebinding). Without TLS, only an
+ * IP address, localhost and the names in `--host-whitelist` are known to be the store's own.
+ */
+function mayBeRebound({ hosts }: HttpFlags, exchange: HttpExchange): boolean {
+  if (exchange.isEncrypted) return false;
   const host = hostNameOf(exchange.header('host') ?? '');
   return isIP(host) === 0 && host !== 'localhost' && hosts?.has(host) !== true;
 }

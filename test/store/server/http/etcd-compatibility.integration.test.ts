@@ -111,7 +111,9 @@ class ServerPair {
 
   static async start(...more: readonly string[]): Promise<ServerPair> {
     const flags = ['--unsafe-no-fsync', ...more];
-    const [url, { ports }] = await Promise.all([startEtcd({ flags }), Members.start(1, flags)]);
+    // Unlike the store, etcd allows all origins by default.
+    const store = Members.start(1, ['--cors=*', ...flags]);
+    const [url, { ports }] = await Promise.all([startEtcd({ flags }), store]);
     return new ServerPair([Number(new URL(url).port), ...ports]);
   }
 

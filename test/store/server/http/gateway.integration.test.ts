@@ -93,7 +93,7 @@ test('the JSON gateway serves every method, and streams watch events', async () 
   const preflight = await fetch(`${origin}/v3beta/kv/range`, { method: 'OPTIONS' });
   assert.deepEqual(
     [preflight.status, preflight.headers.get('access-control-allow-origin')],
-    [200, '*'],
+    [200, null],
   );
   assert.equal((await fetch(`${origin}/v3/kv/range`)).status, 501);
   const { etcdserver } = JSON.parse(await (await fetch(`${origin}/version`)).text());

@@ -311,18 +311,35 @@ test('requests from disallowed origins or for disallowed hosts reach no gateway 
   assert.deepEqual([...seen.problems], ['origin', 'host']);
 });
 
-test('the HTTP flags allow all origins and hosts by default, and can disable the gateway', async (t) => {
-  for (const flags of [
-    [],
-    ['--cors=', '--host-whitelist='],
-    ['--cors=*', '--host-whitelist=a,*'],
-  ]) {
-    assert.deepEqual(parseMemberFlags(flags, {}).http, {
-      origins: null,
-      hosts: null,
-      distrustsHostNames: false,
-      hasGateway: true,
-    });
+test('by default, no web page but the own one reaches the gateway, and other clients may use any host name', async (t) => {
+  const { port, seen } = await start(t, []);
+  for (const [status, headers] of [
+    [403, { origin: 'http://site.test' }],
+    [403, { origin: 'http://localhost:3000', Host: 'localhost:2379' }],
+    [403, { origin: 'http://rebound.test', Host: 'rebound.test' }],
+    [200, { origin: 'http://localhost:2379', Host: 'localhost:2379' }],
+    [200, { origin: 'http://10.0.0.1:2379', Host: '10.0.0.1:2379' }],
+    [200, { Host: 'store.test' }],
+  ] as const) {
+    const put = await new RawHttpClient(port).request({ ...putRequest, headers });
+    const watch = { target: '/v3/watch', headers: { ...headers, ...handshake } };
+    const socket = await new RawHttpClient(port).request(watch);
+    assert.deepEqual(
+      [put.status, socket.status, put.headers['access-control-allow-origin']],
+      [status, status === 200 ? 101 : status, undefined],
+      JSON.stringify(headers),
+    );
+  }
+  assert.equal(seen.puts, 3);
+});
+
+test('only --cors=* allows all origins, and a flag can disable the gateway', async (t) => {
+  for (const [flags, origins] of [
+    [[], new Set()],
+    [['--cors=', '--host-whitelist='], new Set()],
+    [['--cors=*', '--host-whitelist=a,*'], null],
+  ] as const) {
+    assert.deepEqual(parseMemberFlags(flags, {}).http, { origins, hosts: null, hasGateway: true });
   }
   for (const origin of ['a.test', 'a.test:80', 'http://a.test/page', 'null']) {
     assert.throws(() => parseMemberFlags(['--cors', origin], {}), /--cors must be \* or origins/);

@@ -31,7 +31,7 @@ single-member cluster at http://127.0.0.1:2379 with its data in ./raftwright.dat
   --wal-dir DIR                  directory for the Raft log, for example on a faster disk (in --data-dir)
   --listen-client-urls URLS      URLs to serve clients on: http, https, unix, unixs (http://127.0.0.1:2379)
   --advertise-client-urls URLS   client URLs to advertise, if different
-  --listen-client-http-urls URLS additional client URLs, for example for HTTP only
+  --listen-client-http-urls URLS serve HTTP only at these URLs, and gRPC only at the others
   --listen-metrics-urls URLS     additional URLs for /metrics and health checks, without access to keys
   --listen-peer-urls URLS        URLs to listen on for peer traffic (http://127.0.0.1:2380)
   --initial-cluster LIST         all members: n1=http://10.0.0.1:2380,n2=http://10.0.0.2:2380,…

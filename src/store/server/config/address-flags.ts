@@ -15,6 +15,8 @@ import { bindingsOf, isPeerUrl, normalizeUrl } from './urls.ts';
 export interface AddressFlags {
   readonly name: string;
   readonly listenClientUrls: readonly string[];
+  /** The part of `listenClientUrls` that serves only HTTP. If there is any, the others serve only gRPC, as in etcd. */
+  readonly httpOnlyUrls: readonly string[];
   readonly advertiseClientUrls: readonly string[];
   /** Additional addresses that serve only metrics and health checks. */
   readonly listenMetricsUrls: readonly string[];
@@ -40,6 +42,16 @@ const defaultCluster = 'default=http://localhost:2380';
 export function addressFlagsOf(rawFlags: RawFlags, dataDir: string): AddressFlags {
   const name = rawFlags.text('name');
   const clientUrls = urlsOf(rawFlags, 'listen-client-urls');
+  const httpOnlyUrls = urlsOf(rawFlags, 'listen-client-http-urls');
+  const [grpcSockets, httpSockets] = [bindingsOf(clientUrls), bindingsOf(httpOnlyUrls)];
+  if (
+    bindingsOf([...clientUrls, ...httpOnlyUrls]).length <
+    grpcSockets.length + httpSockets.length
+  ) {
+    throw new FlagError(
+      phrase`${setting('listen-client-http-urls')} and ${setting('listen-client-urls')} need separate ports`,
+    );
+  }
   const listenPeerUrls = urlsOf(rawFlags, 'listen-peer-urls');
   if (bindingsOf(listenPeerUrls).some(({ hasPlain, hasTls }) => hasPlain && hasTls)) {
     throw new FlagError(
@@ -63,9 +75,8 @@ export function addressFlagsOf(rawFlags: RawFlags, dataDir: string): AddressFlag
   const clients = rawFlags.list('advertise-client-urls').map(normalizeUrl);
   return {
     name,
-    // Here, each of these URLs serves both gRPC and HTTP. etcd uses --listen-client-http-urls to separate them, so that
-    // large responses do not delay watches.
-    listenClientUrls: [...clientUrls, ...urlsOf(rawFlags, 'listen-client-http-urls')],
+    listenClientUrls: [...clientUrls, ...httpOnlyUrls],
+    httpOnlyUrls,
     advertiseClientUrls: unique(
       clients.length > 0 ? clients : clientUrls.map(toAdvertisedUrl),
     ).sort(),

@@ -15,6 +15,7 @@ import { isProbeTarget, serveHttp } from '../http/http-routes.ts';
 import { RecentMetrics } from '../http/recent-metrics.ts';
 import { reportFailedTask } from '../log/failed-tasks.ts';
 import type { Log } from '../log/logger.ts';
+import { send, textResponse } from '../net/http-exchange.ts';
 import { type Listener, listen } from '../net/listener.ts';
 import type { Services } from '../services.ts';
 import { type WatchedSide, watchCertificates } from '../tls/certificate-watch.ts';
@@ -24,6 +25,8 @@ import type { Frontend, FrontendContext } from './setup.ts';
 
 /** The shutdown grace period for open calls, in milliseconds; raised to two election timeouts if that is longer. */
 const minGraceMs = 3000;
+
+const grpcOnlyResponse = textResponse(404, 'HTTP is served only at --listen-client-http-urls\n');
 
 export interface ListenersOptions extends KeyMaterial {
   readonly flags: MemberFlags;
@@ -110,10 +113,13 @@ export class Listeners implements Frontend {
       health: services.health,
       flags: methods.size > 0 ? flags.http : undefined,
     };
+    const isHttpOnly = flags.httpOnlyUrls.includes(url);
+    const isGrpcOnly = methods.size > 0 && flags.httpOnlyUrls.length > 0 && !isHttpOnly;
     const listener = await listen({
       ...address,
       ...(hasTls && clientTls && { tls: clientTls }),
       ...shared,
+      ...(isHttpOnly && { methods: new Map() }),
       hasPlain,
       ready,
       clients,
@@ -121,10 +127,12 @@ export class Listeners implements Frontend {
       maxStreams: flags.maxStreams,
       pingPauseMs: flags.minPingIntervalMs,
       hasCertificateUsers: flags.hasCertificateUsers,
-      onRequest: (exchange, openStreams, account) =>
-        void serveHttp({ ...http, openStreams, account }, exchange).catch((error) =>
+      onRequest(exchange, openStreams, account) {
+        if (isGrpcOnly) return send(exchange, grpcOnlyResponse);
+        serveHttp({ ...http, openStreams, account }, exchange).catch((error) =>
           reportFailedTask(problems, error),
-        ),
+        );
+      },
     });
     this.#listeners.push(listener);
     if (address.path && flags.socketMode !== undefined) chmodSync(address.path, flags.socketMode);

@@ -36,6 +36,8 @@ test('--listen-client-http-urls adds a client listener that is not advertised', 
     [listening, flags.advertiseClientUrls],
     [['2379', '2378'], ['http://127.0.0.1:2379']],
   );
+  const samePort = ['--listen-client-http-urls', 'http://0.0.0.0:2379'];
+  assert.throws(() => parseMemberFlags(samePort, {}), /need separate ports/);
 });
 
 test("flags are accepted in all of etcd's syntaxes, and override environment variables", () => {

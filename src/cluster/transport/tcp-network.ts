@@ -142,7 +142,7 @@ export class TcpNetwork implements Network {
   async open(endpoint: NetworkPlace): Promise<Links> {
     const { id, cluster, isDurable, clock, random, gate } = endpoint;
     const { observer = {}, introduction, about, admit } = this.#options;
-    const { listen = this.#addresses.get(id) } = this.#options;
+    const { listen = this.#addresses.get(id), isListening = true } = this.#options;
     if (listen === undefined) {
       throw new TypeError(`addresses has no entry for this node, ${id}: add one, or set listen`);
     }
@@ -150,7 +150,7 @@ export class TcpNetwork implements Network {
     const listener = await PeerListener.listen({
       id,
       cluster,
-      addresses: listen.split(',').map((address) => parseAddress(address)),
+      addresses: isListening ? listen.split(',').map((address) => parseAddress(address)) : [],
       tls: this.#tls,
       maxMessageBytes: this.maxMessageBytes,
       maxConnections: this.#options.maxConnections,

@@ -1,6 +1,7 @@
 /** A test cluster whose members can be stopped, restarted and partitioned. */
 
 import { randomInt, randomUUID } from 'node:crypto';
+import { isWindows } from '../../common/is-windows.ts';
 import { describeValue } from '../../common/options.ts';
 import { systemCodeOf } from '../../common/system-remedy.ts';
 import type { StoreClient } from '../client/index.ts';
@@ -88,16 +89,19 @@ async function startAt<Value>(
   const shared = [`--initial-cluster-token=${randomUUID()}`, ...sharedFlags(options, true)];
   const directory = createTemporaryDirectory();
   const hasTls = Boolean(options.tls);
+  const embedding = { ...embeddingOf(options), isTestCluster: true };
   const layout = localMembers({
     size,
     directory,
     hasClientTls: hasTls,
     hasPeerTls: hasTls,
+    // Only this user can open the directory, so its sockets need no certificates to keep others out.
+    hasPeerSockets: embedding.guardsPeerPort && !isWindows(),
     portsOf: (member) => ({ client: firstPort + member - 1, peer: firstPort + size + member - 1 }),
   });
   const members = new ClusterMembers(
     layout.map((member) => ({ ...member, flags: [...shared, ...member.flags] })),
-    (name) => ({ embedding: embeddingOf(options), onLog: logOf(options, name, true) }),
+    (name) => ({ embedding, onLog: logOf(options, name, true) }),
   );
   let client: StoreClient<Value> | undefined;
   const stop = async (): Promise<void> => {

@@ -12,8 +12,10 @@ export interface Embedding {
   /** Whether the option `listen` is set. */
   readonly hasListen: boolean;
   readonly rootPassword: string | null;
-  /** Whether the store has both peers and users, so that a client must not be able to act as a member. */
+  /** Whether the store has a password, so that only members may be able to use the peer port. */
   readonly guardsPeerPort: boolean;
+  /** Whether `startCluster` runs the member. */
+  readonly isTestCluster?: boolean;
 }
 
 export interface ThreadData {

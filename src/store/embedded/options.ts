@@ -53,9 +53,14 @@ export interface ClusterOptions<Value> {
   readonly tls?: TlsFiles | undefined;
   /**
    * Creates the user `root` and enables authentication before any client is served, unless it is already enabled.
-   * `client` logs in as `root`.
+   * `client` logs in as `root`. The peer port checks no password, so with `peers` this needs `tls`.
    */
   readonly rootPassword?: string | undefined;
+  /**
+   * Accepts `rootPassword` or `auth` although anyone who reaches the peer port can copy and change all data. Set it only
+   * if the network admits nobody but the members to that port.
+   */
+  readonly allowOpenPeerPort?: boolean | undefined;
   /** The credentials with which the returned `client` logs in, if it should not log in as `root`. */
   readonly auth?: Credentials | undefined;
   /** How `client` turns values into bytes. Default: `text`. */
@@ -93,6 +98,7 @@ export interface StoreOptions<Value> extends ClusterOptions<Value> {
 export const clusterOptionKinds: OptionKinds<ClusterOptions<never>> = {
   tls: 'object',
   rootPassword: 'text',
+  allowOpenPeerPort: 'boolean',
   auth: 'object',
   codec: 'any',
   timeoutMs: 'number',
@@ -201,7 +207,7 @@ export const embeddingOf = ({
   rootPassword,
   auth,
   listen,
-  peers,
+  allowOpenPeerPort,
 }: StoreOptions<unknown>): Embedding => ({
   writtenFlags: (flags ?? []).map(nameOfFlag),
   ctlFlags: [
@@ -210,7 +216,7 @@ export const embeddingOf = ({
   ],
   hasListen: Boolean(listen),
   rootPassword: rootPassword ?? null,
-  guardsPeerPort: Boolean(peers && (rootPassword || auth)),
+  guardsPeerPort: Boolean(rootPassword || auth) && allowOpenPeerPort !== true,
 });
 
 function checkFlag(flag: unknown): void {

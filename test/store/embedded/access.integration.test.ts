@@ -1,17 +1,26 @@
-/** Nobody reaches the data of an embedded store by being early, with a client's certificate, or from a web page. */
+/** Nobody reaches the data of an embedded store by being early, through the peer port, or from a web page. */
 
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
-import { mkdtempSync, readdirSync, rmSync, statSync, writeFileSync } from 'node:fs';
+import {
+  existsSync,
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  statSync,
+  writeFileSync,
+} from 'node:fs';
 import { type IncomingMessage, request } from 'node:http';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { connect } from '../../../src/store/client/index.ts';
-import { type Store, startStore } from '../../../src/store/embedded/index.ts';
-import { trusted } from '../../cluster/transport/certificates.ts';
-import { freePorts } from '../../support/free-ports.ts';
+import { type Store, startCluster, startStore } from '../../../src/store/embedded/index.ts';
+import { routes } from '../../../src/store/server/http/gateway-routes.ts';
+import { freePort, freePorts } from '../../support/free-ports.ts';
 import { hangMs } from '../../support/process.ts';
+import { TestCa } from '../client/certificates.ts';
 
 const longTimeout = { timeoutMs: hangMs, log() {} };
 
@@ -27,7 +36,8 @@ async function twoPeers(): Promise<{ readonly [name: string]: string }> {
 }
 
 test("calls that arrive before the cluster has formed need the password, and root's own succeed", async (t) => {
-  const options = { ...longTimeout, peers: await twoPeers(), rootPassword: 'secret' };
+  const password = { rootPassword: 'secret', allowOpenPeerPort: true };
+  const options = { ...longTimeout, ...password, peers: await twoPeers() };
   await using a = await startStore({ ...options, name: 'a', directory: tempDirectory(t) });
   using stranger = connect({ endpoints: a.endpoints, timeoutMs: hangMs });
   const refusal = /user name is empty|authentication is being enabled/;
@@ -44,18 +54,106 @@ test("calls that arrive before the cluster has formed need the password, and roo
   assert.deepEqual([await b.client.get('token'), await b.client.count('planted')], ['value', 0]);
 });
 
+test('with peers and a password, startStore refuses a peer port that checks no certificates', async (t) => {
+  const { certFile, keyFile } = new TestCa().issue('member');
+  const peers = await twoPeers();
+  const secure = { a: `https://${peers['a']}`, b: `https://${peers['b']}` };
+  const pair = [`--peer-cert-file=${certFile}`, `--peer-key-file=${keyFile}`];
+  const verified = [...pair, `--peer-trusted-ca-file=${certFile}`];
+  const options = {
+    ...longTimeout,
+    name: 'a',
+    directory: tempDirectory(t),
+    rootPassword: 'secret',
+  };
+  for (const more of [
+    { peers },
+    { peers: { a: peers['a'] ?? '' } },
+    { peers, allowOpenPeerPort: false },
+    { flags: [`--listen-peer-urls=http://${peers['a']}`] },
+    { peers, flags: verified },
+    { peers: { ...peers, a: secure.a }, flags: verified },
+    { peers: secure, flags: [...pair, '--peer-cert-allowed-cn=member'] },
+    { peers: secure, flags: ['--peer-auto-tls'] },
+  ]) {
+    const refusal = { code: 'INVALID_OPTION', message: /option tls.*allowOpenPeerPort: true/ };
+    await assert.rejects(startStore({ ...options, ...more }), refusal, JSON.stringify(more));
+  }
+  await (await startStore({ ...options, peers: secure, flags: verified })).stop();
+});
+
+/** The TCP ports at which this process listens, on any thread. */
+function listeningPorts(): number[] {
+  const descriptors = readdirSync('/proc/self/fd').map((name) => `/proc/self/fd/${name}`);
+  const inodes = descriptors.map((path) => statSync(path, { throwIfNoEntry: false })?.ino);
+  const rows = readFileSync('/proc/self/net/tcp', 'utf8').split('\n');
+  return rows.flatMap((row) => {
+    const [, address = '', , state, , , , , , inode] = row.trim().split(/\s+/);
+    const isOwn = state === '0A' && inodes.includes(Number(inode));
+    return isOwn ? Number.parseInt(address.split(':')[1] ?? '', 16) : [];
+  });
+}
+
+const needsProc = { skip: !existsSync('/proc/self/net/tcp') && 'needs /proc' };
+const portOf = (endpoint: string): number => Number(new URL(endpoint).port);
+
+test('a store without peers has no peer port', needsProc, async () => {
+  await using store = await startStore(longTimeout);
+  assert.deepEqual(listeningPorts(), store.endpoints.map(portOf));
+});
+
+test(
+  'a test cluster with a password has no peer ports, and restarts a killed member',
+  needsProc,
+  async () => {
+    await using cluster = await startCluster(3, { ...longTimeout, rootPassword: 'secret' });
+    assert.deepEqual(new Set(listeningPorts()), new Set(cluster.endpoints.map(portOf)));
+    await cluster.members[0]?.kill();
+    await cluster.members[0]?.restart();
+    await cluster.client.put('token', 'value');
+  },
+);
+
+test('the certificate of a test cluster need not cover loopback', async () => {
+  const ca = new TestCa();
+  const { certFile, keyFile } = ca.issue('member', { names: 'IP:192.0.2.1' });
+  const tls = { certFile, keyFile, caFile: ca.certFile };
+  for (const password of [{}, { rootPassword: 'secret' }]) {
+    await using cluster = await startCluster(2, { ...longTimeout, tls, ...password });
+    await cluster.client.put('token', 'value');
+  }
+});
+
+test('without the password, no HTTP route of the client or metrics port returns a key or a value', async () => {
+  const metricsUrl = `http://127.0.0.1:${await freePort()}`;
+  const flags = [`--listen-metrics-urls=${metricsUrl}`];
+  await using store = await startStore({ ...longTimeout, rootPassword: 'secret', flags });
+  await store.client.put('canary/key', 'canary');
+  const leak = /canary|Y2FuYXJ5/;
+  const pages = ['', 'metrics', 'health', 'readyz?verbose', 'version', 'debug/vars', 'recent'];
+  for (const url of [store.endpoints[0], metricsUrl]) {
+    for (const page of pages)
+      assert.doesNotMatch(await (await fetch(`${url}/${page}`)).text(), leak, page);
+    for (const name of Object.keys(routes).filter((it) => it !== 'watch')) {
+      const response = await fetch(`${url}/v3/${name}`, { method: 'POST', body: '{}' });
+      assert.match(await response.text(), /user name is empty|authentication failed|^404/, name);
+    }
+  }
+});
+
 test("with tls, peers and a password, the flags must say which certificates are the members'", async (t) => {
   const directory = tempDirectory(t);
-  const [certFile, keyFile] = [join(directory, 'cert.pem'), join(directory, 'key.pem')];
-  writeFileSync(certFile, trusted.cert);
-  writeFileSync(keyFile, trusted.key);
-  writeFileSync(join(directory, 'members.pem'), trusted.cert);
-  const tls = { certFile, keyFile, caFile: certFile };
+  const ca = new TestCa();
+  const { certFile, keyFile } = ca.issue('member');
+  writeFileSync(join(directory, 'copy.pem'), ca.cert);
+  const tls = { certFile, keyFile, caFile: ca.certFile };
   const options = { ...longTimeout, name: 'a', directory, peers: await twoPeers(), tls };
   const rootPassword = 'secret';
   for (const more of [
     { rootPassword },
     { rootPassword, flags: ['--peer-cert-allowed-cn='] },
+    { rootPassword, flags: [`--peer-trusted-ca-file=${join(directory, 'copy.pem')}`] },
+    { rootPassword, flags: ['--peer-trusted-ca-file=', '--peer-client-cert-auth'] },
     { auth: { name: 'app', password: 'secret' } },
   ]) {
     const refusal = { code: 'INVALID_OPTION', message: /--peer-cert-allowed-cn=member/ };
@@ -65,7 +163,8 @@ test("with tls, peers and a password, the flags must say which certificates are 
     {},
     { rootPassword, flags: ['--peer-cert-allowed-cn=member'] },
     { rootPassword, flags: ['--peer-cert-allowed-hostname', 'member.example'] },
-    { rootPassword, flags: [`--peer-trusted-ca-file=${join(directory, 'members.pem')}`] },
+    { rootPassword, flags: [`--peer-trusted-ca-file=${new TestCa().certFile}`] },
+    { rootPassword, allowOpenPeerPort: true },
   ]) {
     await (await startStore({ ...options, ...more })).stop();
   }

@@ -27,6 +27,7 @@ async function startMembers(t: TestContext) {
       flags,
       directory: join(root, name),
       rootPassword: 'secret',
+      allowOpenPeerPort: true,
       timeoutMs: hangMs,
       log: ({ msg }) => lines.push(`${name}: ${msg}`),
     });

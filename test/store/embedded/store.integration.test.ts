@@ -15,6 +15,7 @@ import { type LogLine, type StoreOptions, startStore } from '../../../src/store/
 import { trusted, untrusted } from '../../cluster/transport/certificates.ts';
 import { freePorts } from '../../support/free-ports.ts';
 import { hangMs, repositoryFile, run } from '../../support/process.ts';
+import { TestCa } from '../client/certificates.ts';
 
 function tempDirectory(t: TestContext): string {
   const directory = mkdtempSync(join(tmpdir(), 'raftwright-embedded-'));
@@ -104,11 +105,10 @@ test('the directory of startStore persists data, is private, and is locked again
 
 test('three embedded members with TLS and authentication start one by one, and form a cluster', async (t) => {
   const directory = tempDirectory(t);
-  const [certFile, keyFile] = [join(directory, 'cert.pem'), join(directory, 'key.pem')];
-  writeFileSync(certFile, trusted.cert);
-  writeFileSync(keyFile, trusted.key);
+  const ca = new TestCa();
+  const { certFile, keyFile, cert, key } = ca.issue('member');
   const peers = await peersOf(['a', 'b', 'c']);
-  const tls = { certFile, keyFile, caFile: certFile };
+  const tls = { certFile, keyFile, caFile: ca.certFile };
   const start = (name: string, rootPassword = 'secret') =>
     startStore({
       ...longTimeout,
@@ -116,7 +116,7 @@ test('three embedded members with TLS and authentication start one by one, and f
       directory: join(directory, name),
       peers,
       tls,
-      flags: ['--peer-cert-allowed-cn=raftwright tests'],
+      flags: ['--peer-cert-allowed-cn=member'],
       rootPassword,
     });
   await using a = await start('a');
@@ -126,12 +126,12 @@ test('three embedded members with TLS and authentication start one by one, and f
   await a.client.put('shared', 'yes');
   assert.equal(await c.client.get('shared'), 'yes');
 
-  const trust = { ca: trusted.cert, checkServerIdentity: () => undefined };
-  const get = async (pair: typeof trusted): Promise<unknown> => {
+  const trust = { ca: ca.cert };
+  const get = async (pair: object): Promise<unknown> => {
     const client = connect({ endpoints: b.endpoints, tls: { ...trust, ...pair } });
     return client.get('shared').finally(() => client.close());
   };
-  await assert.rejects(get(trusted), /user name is empty/);
+  await assert.rejects(get({ cert, key }), /user name is empty/);
   const stranger = connectTls({
     port: Number(new URL(b.endpoints[0] ?? '').port),
     ...trust,

@@ -16,6 +16,8 @@ export interface TcpNetworkOptions {
    * The host `*` means all IPv4 and IPv6 addresses.
    */
   readonly listen?: string;
+  /** False opens no port, for a node that will never have a peer. Default: true. */
+  readonly isListening?: boolean;
   /**
    * The keys and certificates for both directions, as in node:tls: `key`, `cert` and `ca`. Both
    * sides must present a certificate signed by that CA. Its name is not compared with the node's.
@@ -119,6 +121,7 @@ export interface TcpObserver {
 export const tcpOptionKinds: OptionKinds<TcpNetworkOptions> = {
   addresses: 'object',
   listen: 'text',
+  isListening: 'boolean',
   tls: 'object',
   maxMessageBytes: 'number',
   maxWaitingBytes: 'number',

@@ -7,8 +7,9 @@ import { systemRemedy } from '../../../common/system-remedy.ts';
 import type { Disk, FileCorruption } from '../../../persistence/index.ts';
 import type { RaftStatus } from '../../../raft/index.ts';
 import type { Cancel, Clock } from '../../../replica/index.ts';
+import { hasRandomPeerPort } from '../config/address-flags.ts';
 import type { MemberFlags } from '../config/flags.ts';
-import { dialAddressOf, hasEphemeralPort, isSecure, listenAddressesOf } from '../config/urls.ts';
+import { dialAddressOf, isSecure, listenAddressesOf } from '../config/urls.ts';
 import type { Host, PeerNetwork } from '../host.ts';
 import type { Log } from '../log/logger.ts';
 import type { Problem, Problems } from '../log/problems.ts';
@@ -104,7 +105,7 @@ export class Peers {
       disk,
       clock,
       createId: () => host.randomBytes(16).toString('hex'),
-      hasRandomPort: flags.listenPeerUrls.every(hasEphemeralPort),
+      hasRandomPort: hasRandomPeerPort(flags),
       // A member rejoins as a learner, and membership-sync.ts later promotes it to voter.
       rejoinsAs: flags.isRejoining ? 'learner' : null,
       returningRole: (node) => (options.machine.roster.removed.has(node) ? null : 'learner'),
@@ -116,6 +117,7 @@ export class Peers {
     this.network = host.network({
       addresses: Object.fromEntries([...urls].map(([node, url]) => [node, dialAddressOf(url)])),
       listen: listenAddressesOf(flags.listenPeerUrls),
+      isListening: !hasRandomPeerPort(flags),
       introduction: () => this.#introduce(),
       about: this.levels.about,
       // Use a high fixed limit, because other members may be configured to accept larger requests than this member.

@@ -9,6 +9,7 @@ import type { RepairRequester } from '../../../cluster/startup/life-cycle.ts';
 import type { Network } from '../../../cluster/transport/index.ts';
 import { version } from '../../../common/version.ts';
 import type { Disk } from '../../../persistence/index.ts';
+import { hasRandomPeerPort } from '../config/address-flags.ts';
 import type { MemberFlags } from '../config/flags.ts';
 import { dialAddressOf, listenAddressesOf } from '../config/urls.ts';
 import { forceNewClusterMarker } from '../directory/files.ts';
@@ -85,6 +86,7 @@ async function networkOf(
   const network = host.network({
     addresses: Object.fromEntries(others.map(([member, url]) => [member, dialAddressOf(url)])),
     listen: listenAddressesOf(flags.listenPeerUrls),
+    isListening: !hasRandomPeerPort(flags),
     about: new Levels(version, () => 0, flags.advertisePeerUrls[0]).about,
     ...(tls && { tls }),
     // Learn addresses from inbound connections, because the files that stored them may be corrupt.

@@ -10,7 +10,7 @@ import { type Discovery, discoveryOf } from './discovery-flags.ts';
 import { defaults, type ValueFlagName } from './flag-table.ts';
 import { FlagError } from './flag-values.ts';
 import type { RawFlags } from './raw-flags.ts';
-import { bindingsOf, isPeerUrl, normalizeUrl } from './urls.ts';
+import { bindingsOf, hasEphemeralPort, isPeerUrl, normalizeUrl } from './urls.ts';
 
 export interface AddressFlags {
   readonly name: string;
@@ -101,6 +101,10 @@ export const singleMemberCluster = ({
   advertisePeerUrls,
 }: Pick<AddressFlags, 'name' | 'advertisePeerUrls'>): AddressFlags['initialCluster'] =>
   new Map([[name, advertisePeerUrls]]);
+
+/** Whether the peer port is 0. No member could know the port that the OS would choose, so none is opened. */
+export const hasRandomPeerPort = ({ listenPeerUrls }: AddressFlags): boolean =>
+  listenPeerUrls.every(hasEphemeralPort);
 
 const unique = (urls: readonly string[]): string[] => [...new Set(urls)];
 

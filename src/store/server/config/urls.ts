@@ -10,7 +10,7 @@ import {
   wildcardHost,
 } from '../../../common/socket-address.ts';
 
-const isUnix = (url: string): boolean => /^unixs?:/i.test(url);
+export const isUnix = (url: string): boolean => /^unixs?:/i.test(url);
 
 export const isSecure = (url: string): boolean => /^(?:https|unixs):/i.test(url);
 

@@ -3,6 +3,7 @@
 import { chmodSync } from 'node:fs';
 import { formatAddress } from '../../../common/socket-address.ts';
 import type { Registry } from '../../../observe/metrics/index.ts';
+import { hasRandomPeerPort } from '../config/address-flags.ts';
 import type { MemberFlags } from '../config/flags.ts';
 import {
   type Binding,
@@ -71,7 +72,7 @@ export class Listeners implements Frontend {
       sides.push({
         side: 'peer',
         files: flags.peerTls,
-        urls: flags.advertisePeerUrls,
+        urls: hasRandomPeerPort(flags) ? [] : flags.advertisePeerUrls,
         certificates: peerTls,
         renew: (renewed) => peers.renewTls(renewed),
       });

@@ -12,17 +12,8 @@ export function sharedCaProblem(uses: readonly CertificateUse[], nowMs: number):
   const { commonNames, hosts } = peer.files.rules;
   if (commonNames.length > 0 || hosts.length > 0) return null;
 
-  const verifyOptions = {
-    caCertificates: peer.caCertificates,
-    purpose: 'clientAuth',
-    nowMs,
-  } as const;
-  // Include intermediate CAs, which a client could send to chain its certificate to a CA that the peer port trusts.
-  const intermediates = [...client.caCertificates, ...uses.flatMap(({ chain }) => chain.slice(1))];
-  const opensPeerPort = (ca: Certificate): boolean =>
-    peer.caCertificates.some((it) => isSameCa(it, ca)) ||
-    verify([ca, ...intermediates], verifyOptions).fault === null;
-  const shared = client.caCertificates.find(opensPeerPort);
+  const intermediates = uses.flatMap(({ chain }) => chain.slice(1));
+  const shared = sharedCaOf(peer.caCertificates, client.caCertificates, nowMs, intermediates);
   if (shared === undefined) return null;
 
   const restrict = phrase`list the common names of the members' certificates in ${setting('peer-cert-allowed-cn')}`;
@@ -33,4 +24,20 @@ export function sharedCaProblem(uses: readonly CertificateUse[], nowMs: number):
     // Do not suggest a separate peer CA to users of `startStore`, which takes one CA for both ports.
     remedy: byAudience({ operator: phrase`${restrict}, or ${separate}`, programmer: restrict }),
   };
+}
+
+/** Finds a client CA whose certificates the peer CAs also accept. */
+export function sharedCaOf(
+  peerCas: readonly Certificate[],
+  clientCas: readonly Certificate[],
+  nowMs: number,
+  intermediates: readonly Certificate[] = [],
+): Certificate | undefined {
+  const options = { caCertificates: peerCas, purpose: 'clientAuth', nowMs } as const;
+  // Include intermediate CAs, which a client could send to chain its certificate to a CA that the peer port trusts.
+  return clientCas.find(
+    (ca) =>
+      peerCas.some((it) => isSameCa(it, ca)) ||
+      verify([ca, ...clientCas, ...intermediates], options).fault === null,
+  );
 }

@@ -1,13 +1,12 @@
 /** Membership changes while one member is down, and enabling peer TLS, with real members. */
 
 import assert from 'node:assert/strict';
-import { writeFileSync } from 'node:fs';
-import { join } from 'node:path';
 import { test } from 'node:test';
-import { trusted } from '../../../cluster/transport/certificates.ts';
 import { run } from '../../../support/process.ts';
+import { TestCa } from '../../client/certificates.ts';
 import { Members, post, program } from '../members.ts';
 import { headerAt, keysAt, listMembers, put } from '../operator.ts';
+import { flagsOf } from '../tls/settings.ts';
 
 const names = async (port: number | undefined): Promise<string> =>
   (await listMembers(port))
@@ -58,23 +57,11 @@ test('with --strict-reconfig-check=false, a removal that lacks a quorum has an u
 
 test('peer TLS can be enabled by a rolling restart', async () => {
   const members = await Members.start(3);
-  const [key, cert] = ['key', 'cert'].map((name) => join(members.directory, name)) as [
-    string,
-    string,
-  ];
-  writeFileSync(key, trusted.key);
-  writeFileSync(cert, trusted.cert);
+  const ca = new TestCa();
+  const flags = flagsOf('peer', ca.issue('member'), ca.certFile);
   for (const at of [0, 1, 2]) {
     await members.kill(at, 'SIGTERM');
-    members.setFlags(
-      at,
-      '--peer-cert-file',
-      cert,
-      '--peer-key-file',
-      key,
-      '--peer-trusted-ca-file',
-      cert,
-    );
+    members.setFlags(at, ...flags);
     await members.restart(at);
     assert.match(
       members.logOf(at),

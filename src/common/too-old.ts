@@ -1,8 +1,8 @@
 /** The rejection of a peer whose version this node cannot work with. */
 
 export const upgradeAdvice: string =
-  'upgrade all nodes to 0.7.0 first, or stop all nodes and start them on the new version';
+  'upgrade all nodes to 0.8.0 first, one release at a time, or stop all nodes and start them on the new version';
 
 /** @param subject "the caller" if the peer has dialed this node, which then sends it this message */
 export const tooOldError = (subject: 'the caller' | 'the peer'): Error =>
-  new Error(`${subject} speaks version 0.6.0 or older, which is not supported: ${upgradeAdvice}`);
+  new Error(`${subject} speaks version 0.7.0 or older, which is not supported: ${upgradeAdvice}`);

@@ -58,11 +58,11 @@ export interface Handshake extends FileHealth {
    */
   readonly mayRejoin: boolean;
   /**
-   * The node's configured role while it asks to rejoin after data loss; otherwise null. A leader that keeps
-   * `formerRoles` uses those instead of this role.
+   * The node's configured role while it asks to rejoin after data loss; otherwise null. The leader takes the
+   * role from `formerRoles` instead.
    */
   readonly rejoinsAs: RejoinRole | null;
-  /** The roles that the node has persisted. Null in a repair request, and from a peer that runs 0.7.0. */
+  /** The roles that the node has persisted. Null in a repair request. */
   readonly formerRoles: FormerRoles | null;
 }
 
@@ -82,8 +82,8 @@ export const truncateDescription = (corruption: string): string =>
  */
 export function parseHandshake(json: string, isDialed = false): Handshake {
   const fields = object(JSON.parse(json), 'handshake');
-  // Only versions before 0.5.0 send no voters.
-  if ('run' in fields && !('voters' in fields))
+  // Only versions before 0.8.0 send no former roles.
+  if ('run' in fields && !('formerRoles' in fields))
     throw tooOldError(isDialed ? 'the peer' : 'the caller');
   const { contents, rejoinsAs } = fields;
   check(
@@ -105,7 +105,7 @@ export function parseHandshake(json: string, isDialed = false): Handshake {
     loss: nullableStringField(fields, 'loss'),
     mayRejoin: flag(fields, 'mayRejoin'),
     rejoinsAs,
-    formerRoles: parseFormerRoles(fields['formerRoles'] ?? null),
+    formerRoles: parseFormerRoles(fields['formerRoles']),
     ...parseHealth(fields),
   };
 }

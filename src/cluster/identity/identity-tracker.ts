@@ -325,9 +325,8 @@ export class IdentityTracker {
     const hasSaved = (voter: string): boolean => {
       if (voter === core.id) return formerRoleOf(saved.formerRoles, peer) === role;
       const handshake = handshakes.get(voter);
-      if (!handshake || !this.trusts(voter, handshake)) return false;
-      // Count a voter that runs 0.7.0, which keeps no roles, because it would block every repair during an upgrade.
-      return handshake.formerRoles === null || formerRoleOf(handshake.formerRoles, peer) === role;
+      if (!handshake?.formerRoles || !this.trusts(voter, handshake)) return false;
+      return formerRoleOf(handshake.formerRoles, peer) === role;
     };
     return hasQuorum(membershipOf(core), hasSaved) ? role : null;
   }

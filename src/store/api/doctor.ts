@@ -99,7 +99,7 @@ export interface KnownMember {
   readonly isConnected: boolean;
   /** The member's raftwright version. Empty if it has not connected to the reporting member. */
   readonly version: string;
-  /** The feature level that the member's version supports. The doctor of 0.7.0 expects no report if it is missing. */
+  /** The feature level that the member's version supports. */
   readonly level: number;
   /**
    * Whether this member responds to the leader's replication messages. Like `matchIndex`, this field is only set if the

@@ -168,7 +168,7 @@ test('a peer whose welcome has no token is rejected as too old, and is sent no m
   t.after(() => old.close());
   const addresses = { ...(await freeAddresses('a')), b: addressOf(await listenLocally(old)) };
   const a = await open(t, 'a', addresses);
-  const reason = /the peer speaks version 0\.6\.0 or older.*upgrade all nodes to 0\.7\.0 first/;
+  const reason = /the peer speaks version 0\.7\.0 or older.*upgrade all nodes to 0\.8\.0 first/;
   await until('a rejects b', () => a.events.some((event) => reason.test(event)));
   a.send('b', 'short');
   await sleep(3000);

@@ -77,18 +77,21 @@ test('no member diverges during a rolling upgrade, and all report the same datab
   assert.deepEqual(await Promise.all(ports.map(databaseSizeAt)), [size, size, size]);
 });
 
-test('a cluster that is at feature level 0, because a member has never started, can be upgraded one member at a time', async () => {
+test('a cluster that 0.7.0 has left at feature level 0, because a member has never started, continues with mixed versions', async () => {
   const members = await Members.unstarted(5, manySnapshots);
   const running = members.ports.slice(0, 4);
   const [first, second] = running;
-  members.program = earlier;
+  members.program = await earlierVersion(releases['0.7.0']);
   await Promise.all(running.map((_, at) => members.restart(at)));
   await writeRound(first, 0);
+  assert.equal(await levelAt(first), 0);
 
-  // While the earlier release leads, the level stays 0, but the upgraded member batches and defers deletions.
-  await members.kill(1);
-  members.program = program;
-  await members.restart(1);
+  await Promise.all(running.map((_, at) => members.kill(at)));
+  const restart = (executable: string, at: number): Promise<void> => {
+    members.program = executable;
+    return members.restart(at);
+  };
+  await Promise.all([program, program, earlier, earlier].map(restart));
   await makeLeader(running);
   const writers = new Writers(running.slice(1, 2));
   // Round 1 would delete keys of the writers.
@@ -96,37 +99,24 @@ test('a cluster that is at feature level 0, because a member has never started, 
   await writeRound(second, 3);
   await writers.stopAndVerify();
   await assertSameKeys(running);
-  assert.equal(await levelAt(first), 0);
 
-  // The earlier release continues from such a state, still at level 0.
-  await members.kill(1);
-  members.program = earlier;
-  await members.restart(1);
-  await writeRound(second, 4);
-  await assertSameKeys(running);
-  assert.equal(await levelAt(second), 0);
-
-  // An upgraded leader raises the level without the absent member.
-  await members.kill(0);
-  members.program = program;
-  await members.restart(0);
-  await makeLeader(running);
+  // The leader raises the level without the absent member.
   while ((await levelAt(second)) !== maxSupportedLevel);
-  await writeRound(first, 5);
+  await writeRound(first, 4);
   members.program = earlier;
   await members.restart(4);
   await assertSameKeys(members.ports);
   assert.equal(new Set(await Promise.all(members.ports.map(databaseSizeAt))).size, 1);
 });
 
-for (const version of ['0.2.0', '0.3.0', '0.6.0'] as const) {
+for (const version of ['0.2.0', '0.3.0', '0.6.0', '0.7.0'] as const) {
   test(`this version and members of ${version} both log how to upgrade, and the old majority keeps serving`, async () => {
     const tooOld = await earlierVersion(releases[version]);
     const members = await Members.start(3, [], tooOld);
     await members.kill(0, 'SIGTERM');
     members.program = program;
     const advice =
-      /version 0\.6\.0 or older.*upgrade all nodes to 0\.7\.0 first, or stop all nodes/;
+      /version 0\.7\.0 or older.*upgrade all nodes to 0\.8\.0 first, .* or stop all nodes/;
     await members.restart(0, advice);
     await members.untilLogged(1, advice);
     await writeRound(members.ports[1], 0);
@@ -141,8 +131,8 @@ for (const version of ['0.2.0', '0.3.0', '0.6.0'] as const) {
 
 test('a new member whose version is too old logs that, and does not become a voter', async () => {
   const members = await Members.start(1);
-  members.program = await earlierVersion(releases['0.6.0']);
-  await members.add(/upgrade all nodes to 0\.7\.0 first/);
+  members.program = await earlierVersion(releases['0.7.0']);
+  await members.add(/upgrade all nodes to 0\.8\.0 first/);
   // If the old member had become a voter, the cluster would lack a quorum for these writes.
   const writers = new Writers(members.ports.slice(0, 1));
   await writers.waitForWrites();

@@ -5,7 +5,7 @@
 
 import assert from 'node:assert/strict';
 import { describe, type TestContext, test } from 'node:test';
-import { earlierVersion, releases } from '../../store/server/earlier-version.ts';
+import { earlierVersion, oldestPeer } from '../../store/server/earlier-version.ts';
 import { hangMs } from '../../support/process.ts';
 import { isDeep } from '../../support/tiers.ts';
 import { Cluster, eventually, serveCommand } from './cluster.ts';
@@ -73,7 +73,7 @@ const catchesUp =
       }),
     );
 
-const release = await earlierVersion(releases['0.7.0']);
+const release = await earlierVersion(oldestPeer);
 
 /** Member 1 runs the previous release. It must follow without disrupting the others. */
 const mixedVersions: Body = (t, size, link) =>
@@ -112,7 +112,7 @@ describe('the store on slow networks', { concurrency: 7, skip: emulatorSkipReaso
     (_, size, link) => Cluster.with({ size, link }, failOver),
   );
   testOnNetworks(
-    'a 0.7.0 member follows without disrupting the cluster',
+    'a member of the previous release follows without disrupting the cluster',
     [[3, 'far']],
     mixedVersions,
   );

@@ -13,7 +13,7 @@ import {
 } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { extractRelease, releases } from '../../store/server/earlier-version.ts';
+import { extractRelease, oldestPeer } from '../../store/server/earlier-version.ts';
 import { repositoryFile } from '../../support/process.ts';
 import { deepTest, deepUnless, isDeep } from '../../support/tiers.ts';
 import { installInto, pack, runInstalledHarness, temporaryDirectory } from './packed.ts';
@@ -112,7 +112,7 @@ test('the type declarations of every package entry point compile for ES2021', ()
 });
 
 test('the examples of the last release compile, and every name that its pages import is exported', () => {
-  const release = extractRelease(releases['0.7.0'], ['README.md', 'docs', 'examples']);
+  const release = extractRelease(oldestPeer, ['README.md', 'docs', 'examples']);
   const read = (name: string): string => readFileSync(join(release, name), 'utf8');
   const names = readdirSync(release, { recursive: true, encoding: 'utf8' });
   const imports = names

@@ -36,8 +36,8 @@ const pollMs = 100;
 /** @throws Error when the peer's version is too old for this version */
 function parsePeerDetails(about: string | null): PeerDetails {
   const details: PeerDetails | null = about === null ? null : JSON.parse(about);
-  // The level is not enough: versions 0.3.0 to 0.6.0 report the same level as 0.7.0.
-  if (details === null || /^0\.[0-6]\./.test(details.version)) throw tooOldError('the caller');
+  // The level is not enough: versions 0.3.0 to 0.7.0 report the same level as 0.8.0.
+  if (details === null || /^0\.[0-7]\./.test(details.version)) throw tooOldError('the caller');
   return details;
 }
 

@@ -128,7 +128,7 @@ export class LeaseClock {
   }
 
   #submit(term: number, fields: Partial<LeaseExpiry>): Promise<boolean> {
-    return this.#options.submit({ term, ids: [], renewed: [], logsRenewals: true, ...fields });
+    return this.#options.submit({ term, ids: [], renewed: [], ...fields });
   }
 
   granted(lease: Lease): void {

@@ -1,7 +1,7 @@
 /**
  * Classifies connection failures.
  *
- * A rejection is only a string: the peer protocol and a `Verifier` carry nothing else. Peers that run 0.7.0 send and
+ * A rejection is only a string: the peer protocol and a `Verifier` carry nothing else. Peers of the last release send and
  * match the same strings, so the matched phrases are part of the peer protocol. Each pattern is anchored at the start,
  * so that a name inside a message cannot cause a false match.
  */

@@ -91,12 +91,12 @@ test('a command of any size is accepted before the log records a feature level',
   assert.equal(machine.roster.level, 0);
 });
 
-test('a peer older than 0.7.0 is rejected at any feature level, with the steps to upgrade', () => {
+test('a peer older than 0.8.0 is rejected at any feature level, with the steps to upgrade', () => {
   const levels = new Levels(version, () => 0);
   const aboutOf = (sent: string): string => JSON.stringify({ level: 5, version: sent });
-  for (const about of [null, aboutOf('0.1.0'), aboutOf('0.6.0')])
-    assert.throws(() => levels.check(about), /upgrade all nodes to 0\.7\.0 first, or stop all/);
-  for (const sent of ['0.7.0', '0.10.0', '1.0.0']) levels.check(aboutOf(sent));
+  for (const about of [null, aboutOf('0.1.0'), aboutOf('0.7.0')])
+    assert.throws(() => levels.check(about), /upgrade all nodes to 0\.8\.0 first, .* or stop all/);
+  for (const sent of ['0.8.0', '0.10.0', '1.0.0']) levels.check(aboutOf(sent));
 });
 
 test('adding a member cancels a concurrent feature level increase, because the new member may run an older version', () => {

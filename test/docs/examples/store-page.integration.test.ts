@@ -6,6 +6,7 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
+import { TestCa } from '../../store/client/certificates.ts';
 import { freePorts } from '../../support/free-ports.ts';
 import { Child, hangMs, run } from '../../support/process.ts';
 import { isDeep } from '../../support/tiers.ts';
@@ -13,11 +14,15 @@ import { codeOf, compileAll } from './page-code.ts';
 
 const [store, cluster, replica = ''] = codeOf('in-your-program');
 
+const ca = new TestCa();
+const { certFile, keyFile } = ca.issue('member');
+
 /** Code prepended to the documented replica: it uses loopback addresses, and prints when the replica is the leader. */
 const preamble = `import * as real from 'raftwright/store';
 const [name, directory, peers] = process.argv.slice(2);
-async function startStore({ tls, ...options }: real.StoreOptions<string>) {
-  const started = await real.startStore({ ...options, name, directory, peers });
+const tls = ${JSON.stringify({ certFile, keyFile, caFile: ca.certFile })};
+async function startStore(options: real.StoreOptions<string>) {
+  const started = await real.startStore({ ...options, name, directory, peers, tls });
   void started.ready.then(() => console.error('this replica is ready'));
   return started;
 }

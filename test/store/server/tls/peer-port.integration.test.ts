@@ -43,7 +43,7 @@ const servers = {
     // The member looks at the hello frame only after it has accepted the certificate.
     acceptance: /cluster/,
   },
-  etcd: { command: ['etcd'], request: 'GET /version HTTP/1.0\r\n\r\n', acceptance: /etcdserver/ },
+  etcd: { command: ['etcd'], request: 'GET /version HTTP/1.0\r\n\r\n', acceptance: /200 OK/ },
 } as const;
 
 async function outcomesOf(t: TestContext, name: keyof typeof servers, ...flags: string[]) {
@@ -65,10 +65,12 @@ async function outcomesOf(t: TestContext, name: keyof typeof servers, ...flags: 
   await server.until(({ stderr }) => stderr.includes('ready to serve client requests'));
   const accepts = async ({ cert, key }: Certificate): Promise<boolean> => {
     const socket = connect({ host: '127.0.0.1', port, cert, key, ca: ca.cert });
-    let response = '';
-    socket.on('data', (chunk) => (response += chunk)).write(request);
-    await once(socket, 'close').catch(() => {});
-    return acceptance.test(response);
+    socket.write(request);
+    const response = await Promise.race([once(socket, 'data'), once(socket, 'close')]).catch(
+      () => '',
+    );
+    socket.destroy();
+    return acceptance.test(String(response));
   };
   const outcomes: { [names: string]: boolean } = {};
   for (const [names, certificate] of certificates) outcomes[names] = await accepts(certificate);

@@ -91,7 +91,7 @@ for (const version of ['0.1.0', '0.2.0', '0.3.0', '0.4.0'] as const) {
       network: new current.TcpNetwork({ addresses, observer: { onTurnedAway } }),
     });
     const hasAdvice = (reason: string): boolean =>
-      reason.includes('upgrade all nodes to 0.7.0 first');
+      reason.includes('upgrade all nodes to 0.8.0 first');
     await until('a reports the rejection', () => reasons.sent.some(hasAdvice));
     // The hello frame of 0.2.0 looks like that of a node without a data directory, so only its welcome is rejected.
     if (version !== '0.2.0')

@@ -228,7 +228,7 @@ test('a node verifies its state against the initial state and fingerprints in a 
   );
 });
 
-test('divergence in a large state is detected even if no further commands are sent', async () => {
+test('divergence in a state above 1 MiB is detected even if no further commands are sent', async () => {
   const cluster = new DurableCluster({ machine, machineVersion: 1 });
   const instances: Bookings[] = [];
   await cluster.start('ab');
@@ -237,7 +237,7 @@ test('divergence in a large state is detected even if no further commands are se
   await cluster.query('c');
   instances[0]?.seats.set('x', { note: 'n '.repeat(2 ** 19) });
   await cluster.clock.advance(15_000);
-  assert.deepEqual(cluster.warningsOf('c'), ['RAFTWRIGHT_STATE_WRONG']);
+  assert.deepEqual(cluster.warningsOf('c'), ['RAFTWRIGHT_STATES_DIFFER', 'RAFTWRIGHT_STATE_WRONG']);
   const { lastIndex } = cluster.node('a').status();
   await cluster.clock.advance(15_000);
   assert.equal(cluster.node('a').status().lastIndex, lastIndex);

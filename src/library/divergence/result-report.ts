@@ -26,46 +26,40 @@ export const resultEvidence: Evidence<Digest> = {
 
 /** Computes the digest of a sequence of results. */
 export class ResultHasher {
-  /** Null if a result is unknown, or cannot be hashed. */
-  #builder: DigestBuilder | null;
+  readonly #builder: DigestBuilder;
+  /** False if a result is unknown, or cannot be hashed. */
+  #isKnown: boolean;
   #total: Field = { count: 0, hash: 0 };
   #salt = 0;
   #visits = 0;
 
   /** @param digest that of the earlier results in the sequence */
   constructor(digest: Digest | null = []) {
-    this.#builder = digest && new DigestBuilder(digest);
+    this.#builder = new DigestBuilder(digest ?? []);
+    this.#isKnown = digest !== null;
   }
 
   get digest(): Digest | null {
-    return this.#builder?.digest ?? null;
+    return this.#isKnown ? this.#builder.digest : null;
   }
 
   /** Adds the decoded result of the command at a log index. Returns the number of its properties, at any depth. */
   add(result: unknown, index: number): number {
-    const builder = this.#builder;
-    if (builder === null) return Number.NaN;
     this.#salt = mix(index);
     this.#visits = 0;
-    this.#total = builder.count(totalName);
+    this.#total = this.#builder.count(totalName);
     const countBefore = this.#total.count;
-    if (!this.#visitProperty(builder, result, rootName, 0)) this.#builder = null;
-    return this.#total.count - countBefore;
+    this.#isKnown &&= this.#visitProperty(result, rootName, 0);
+    return this.#isKnown ? this.#total.count - countBefore : Number.NaN;
   }
 
-  #visitProperty(builder: DigestBuilder, value: unknown, name: number, depth: number): boolean {
+  #visitProperty(value: unknown, name: number, depth: number): boolean {
     this.#total.count++;
-    return this.#visit(builder, value, name, builder.count(name), depth);
+    return this.#visit(value, name, this.#builder.count(name), depth);
   }
 
   /** Returns false if the value is circular. */
-  #visit(
-    builder: DigestBuilder,
-    value: unknown,
-    name: number,
-    field: Field,
-    depth: number,
-  ): boolean {
+  #visit(value: unknown, name: number, field: Field, depth: number): boolean {
     if (depth > maxJsonDepth || ++this.#visits > maxVisits) return false;
     if (value === null || value === undefined) return true;
     const hash = mix(this.#salt ^ name ^ hashOf(value));
@@ -73,12 +67,11 @@ export class ResultHasher {
     this.#total.hash = (this.#total.hash + hash) | 0;
     if (typeof value !== 'object' || ArrayBuffer.isView(value)) return true;
     if (Array.isArray(value) || isMap(value) || isSet(value)) {
-      for (const item of value)
-        if (!this.#visit(builder, item, name, field, depth + 1)) return false;
+      for (const item of value) if (!this.#visit(item, name, field, depth + 1)) return false;
       return true;
     }
     return Object.keys(value).every((key) =>
-      this.#visitProperty(builder, Reflect.get(value, key), hashOfSequence(key) | 1, depth + 1),
+      this.#visitProperty(Reflect.get(value, key), hashOfSequence(key) | 1, depth + 1),
     );
   }
 }

@@ -12,11 +12,16 @@ import {
   hashState,
   maxComparedBytes,
   type StateReport,
-  StateTooLargeError,
   stateEvidence,
 } from './state-report.ts';
 
 const minIntervalMs = 5000;
+
+/**
+ * Larger states are decoded only after the voters' hashes have differed. Decoding triples the pause, which at 4 MiB
+ * causes elections.
+ */
+const maxRoutinelyDecodedBytes = 1024 * 1024;
 
 /** A leader spends at most 1/100 of its time on hashing. Other nodes skip checkpoints that would take over 1/25. */
 const [leaderPauseFactor, followerPauseFactor] = [100, 25];
@@ -53,6 +58,8 @@ export class StateCheck {
   #hashing = { endMs: Number.NEGATIVE_INFINITY, tookMs: 0 };
   /** Whether `checkpoint.own` was computed since the last restore. */
   #isReportCurrent = false;
+  /** Whether the hashes at the previous checkpoint differed. */
+  #isFollowUp = false;
 
   constructor(options: StateCheckOptions) {
     this.#options = options;
@@ -91,16 +98,21 @@ export class StateCheck {
   }
 
   open(index: number, voters: readonly string[], isHashed: boolean): void {
+    this.#isFollowUp = hasDifferentHashes(this.checkpoint);
     this.checkpoint = { index, voters, reports: [], own: isHashed ? this.#report() : null };
     this.mayHaveChanged = false;
     this.resultProperties = 0;
     this.#isReportCurrent = true;
   }
 
-  /** Once all voters have reported, notes whether the states are identical, or differ without evidence of a bug. */
+  /**
+   * Asks for a follow-up if the hashes differ. Once all voters have reported, notes whether the states are identical, or
+   * differ without evidence of a bug.
+   */
   onReported(): void {
     const { checkpoint } = this;
     const { restoreCheck } = this.#options;
+    this.mayHaveChanged ||= !this.#isFollowUp && hasDifferentHashes(checkpoint);
     if (!checkpoint?.own || !isComplete(checkpoint) || !this.#isReportCurrent) return;
     const { own, reports } = checkpoint;
     const isExcused = (report: StateReport | null): boolean =>
@@ -118,13 +130,12 @@ export class StateCheck {
     try {
       const parts = comparedParts(machine.snapshotParts());
       this.stateBytes = parts.reduce((bytes, { length }) => bytes + length, 0);
-      const hashes = hashState(parts, formats.snapshot);
+      const isDecoded = this.#isFollowUp || this.stateBytes <= maxRoutinelyDecodedBytes;
+      const hashes = hashState(parts, isDecoded ? formats.snapshot : null);
       warnings.clear('RAFTWRIGHT_COMPARISON_SKIPPED');
       const resultProperties = Number.isNaN(this.resultProperties) ? null : this.resultProperties;
       return { version, ...hashes, resultProperties, isRestored: restoreCheck.mayDiffer };
     } catch (error) {
-      if (error instanceof StateTooLargeError)
-        this.stateBytes = Math.max(this.stateBytes, error.bytes);
       const message = `skipped the state comparison with other nodes: ${messageOf(error)}. Command results are still compared`;
       warnings.raise('RAFTWRIGHT_COMPARISON_SKIPPED', message);
       return null;
@@ -133,4 +144,8 @@ export class StateCheck {
       this.#hashing = { endMs, tookMs: endMs - startMs };
     }
   }
+}
+
+function hasDifferentHashes(checkpoint: Checkpoint<StateReport> | null): boolean {
+  return new Set(checkpoint?.reports.map(([, report]) => report?.hash)).size > 1;
 }

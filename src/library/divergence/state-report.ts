@@ -18,7 +18,7 @@ export interface StateReport {
   readonly version: number;
   /** The hash of the encoded sessions and snapshot. */
   readonly hash: string;
-  /** Null if the snapshot has no readable values. */
+  /** Null if the snapshot has no readable values, or was not decoded. */
   readonly state: Fingerprint | null;
   /** The same values by property. Also null in the logs of 0.8.0 and earlier. */
   readonly digest: Digest | null;
@@ -78,36 +78,29 @@ function hasChangedField(a: Digest, b: Digest, hasSameNames: boolean): boolean {
 /** The maximum size of a state that is hashed. Hashing a larger state would block the node for too long. */
 export const maxComparedBytes: number = 4 * 1024 * 1024;
 
-/** Thrown for a state above `maxComparedBytes`. `bytes` is a lower bound on its size. */
-export class StateTooLargeError extends Error {
-  readonly bytes: number;
-
-  constructor(bytes: number) {
-    super('the state is larger than 4 MiB');
-    this.bytes = bytes;
-  }
-}
-
-/** Copies the parts of a snapshot, because their source may reuse its buffer. @throws StateTooLargeError */
+/** Copies the parts of a snapshot, because their source may reuse its buffer. @throws Error above `maxComparedBytes` */
 export function comparedParts(source: Iterable<Uint8Array>): Uint8Array[] {
   const parts: Uint8Array[] = [];
   let bytes = 0;
   for (const part of source) {
     bytes += part.length;
-    if (bytes > maxComparedBytes) throw new StateTooLargeError(bytes);
+    if (bytes > maxComparedBytes) throw new Error('the state is larger than 4 MiB');
     parts.push(Buffer.from(part));
   }
   return parts;
 }
 
-/** @param parts the sessions, and then the snapshot of the user's machine */
+/**
+ * @param parts the sessions, and then the snapshot of the user's machine
+ * @param format decodes the snapshot; null to hash only its bytes
+ */
 export function hashState(
   parts: readonly Uint8Array[],
-  format: Format<unknown>,
+  format: Format<unknown> | null,
 ): Pick<StateReport, 'hash' | 'state' | 'digest' | 'shape'> {
   const hash = createHash('sha256');
   for (const part of parts) hash.update(withoutIdentitySuffix(part));
-  const summary = summaryOf(format.decode(Buffer.concat(parts.slice(1))));
+  const summary = format && summaryOf(format.decode(Buffer.concat(parts.slice(1))));
   return {
     hash: hash.digest('hex').slice(0, 16),
     state: summary?.fingerprint ?? null,

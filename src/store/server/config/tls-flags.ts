@@ -92,7 +92,7 @@ function clientTlsOf(
 
 function peerTlsOf(
   rawFlags: RawFlags,
-  { listenPeerUrls, advertisePeerUrls, initialCluster }: AddressFlags,
+  { listenPeerUrls, advertisePeerUrls, initialCluster, discovery }: AddressFlags,
   protocol: Protocol,
 ): CertificateFiles | null {
   const peerUrls = [...advertisePeerUrls, ...[...initialCluster.values()].flat()];
@@ -107,12 +107,14 @@ function peerTlsOf(
   // before the first member switches to https.
   if (pair === null && !peerUrls.some(isSecure)) return null;
   const checksClientAddress = !rawFlags.isOn('peer-skip-client-san-verification');
+  // Whoever forges an SRV record can name a host for which they have a public certificate, but not this domain.
+  const domain = ca === null && discovery?.kind === 'dns' && { serverDomain: discovery.domain };
   return {
     ...files,
     clientPair,
     trustsSystem: ca === null,
     requiresClientCert: ca !== null || rawFlags.isOn('peer-client-cert-auth'),
-    rules: { ...rules, checksServerHost: true, checksClientAddress },
+    rules: { ...rules, ...domain, checksServerHost: true, checksClientAddress },
   };
 }
 

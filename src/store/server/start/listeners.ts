@@ -20,6 +20,7 @@ import { send, textResponse } from '../net/http-exchange.ts';
 import { type Listener, listen } from '../net/listener.ts';
 import type { Services } from '../services.ts';
 import { type WatchedSide, watchCertificates } from '../tls/certificate-watch.ts';
+import type { Certificates } from '../tls/certificates.ts';
 import type { ClientPorts } from './client-ports.ts';
 import type { KeyMaterial } from './key-material.ts';
 import type { Frontend, FrontendContext } from './setup.ts';
@@ -38,6 +39,7 @@ export interface ListenersOptions extends KeyMaterial {
 
 export class Listeners implements Frontend {
   readonly #options: ListenersOptions;
+  readonly #tlsRenewals: ((renewed: Certificates) => void)[] = [];
   readonly #listeners: Listener[] = [];
   #electionTimeoutMs = (): number => 0;
 
@@ -84,7 +86,7 @@ export class Listeners implements Frontend {
         urls: flags.isForOwnClient ? [] : flags.advertiseClientUrls,
         certificates: clientTls,
         renew: (renewed) => {
-          for (const listener of this.#listeners) listener.renewTls(renewed);
+          for (const renew of this.#tlsRenewals) renew(renewed);
         },
       });
     }
@@ -116,9 +118,11 @@ export class Listeners implements Frontend {
     };
     const isHttpOnly = flags.httpOnlyUrls.includes(url);
     const isGrpcOnly = methods.size > 0 && flags.httpOnlyUrls.length > 0 && !isHttpOnly;
+    const tlsOf = (tls: Certificates): Certificates =>
+      methods.size > 0 ? tls : { ...tls, verifier: tls.metricsVerifier };
     const listener = await listen({
       ...address,
-      ...(hasTls && clientTls && { tls: clientTls }),
+      ...(hasTls && clientTls && { tls: tlsOf(clientTls) }),
       ...shared,
       ...(isHttpOnly && { methods: new Map() }),
       hasPlain,
@@ -136,6 +140,7 @@ export class Listeners implements Frontend {
       },
     });
     this.#listeners.push(listener);
+    this.#tlsRenewals.push((renewed) => listener.renewTls(tlsOf(renewed)));
     if (address.path && flags.socketMode !== undefined) chmodSync(address.path, flags.socketMode);
     const isLocal = address.path !== undefined || /^(127\.|::1$)/.test(address.host);
     const what = methods.size === 0 ? 'metrics' : 'client traffic';

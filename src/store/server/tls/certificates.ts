@@ -76,6 +76,8 @@ export interface Certificates extends Partial<Identity>, Protocol {
   /** False for self-signed certificates, which peers cannot verify. */
   readonly rejectUnauthorized: boolean;
   readonly verifier: Verifier;
+  /** Also compares a client's certificate with its address, as etcd does at its metrics addresses. */
+  readonly metricsVerifier: Verifier;
   readonly caCertificates: readonly Certificate[];
   readonly revocations?: RevocationList;
   readonly secureOptions: number;
@@ -121,6 +123,10 @@ export function readCertificates(
     requestCert: requiresClientCert,
     rejectUnauthorized: own === null,
     verifier: verifierOf(caCertificates, revocations, files.rules),
+    metricsVerifier: verifierOf(caCertificates, revocations, {
+      ...files.rules,
+      checksClientAddress: true,
+    }),
     caCertificates,
     ...(revocations && { revocations }),
     // A client is verified only once, so disable renegotiation, which could change its certificate, and session

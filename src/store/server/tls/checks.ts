@@ -27,6 +27,8 @@ export interface VerifyRules {
   readonly hosts: readonly string[];
   /** Whether a server's certificate must match the host that this member dialled. */
   readonly checksServerHost: boolean;
+  /** A further name that a server's certificate must have. */
+  readonly serverDomain?: string;
   /** Whether a client's certificate must match its source address. */
   readonly checksClientAddress: boolean;
 }
@@ -76,7 +78,16 @@ export function verifierOf(
         const current = trust();
         const { path, fault } = verifyServer(presented, current, expectedHost);
         const verified: VerifiedChain = { ...current, purpose: 'serverAuth', presented, path };
-        return fault ?? nameFailure(presented[0], rules) ?? opensslFailure(socket, verified);
+        const { serverDomain } = rules;
+        const domainFault = serverDomain
+          ? verifyServer(presented, current, serverDomain).fault
+          : null;
+        return (
+          fault ??
+          domainFault ??
+          nameFailure(presented[0], rules) ??
+          opensslFailure(socket, verified)
+        );
       });
       return fault === null ? null : `its certificate ${fault.text}`;
     },

@@ -344,3 +344,25 @@ test("a certificate is matched to the peer's IP address by forward or reverse DN
   assert.ok(await mayConnect('fe80::1%eth0', 'near'));
   assert.equal(await mayConnect('192.0.2.3', '192.0.2.1', 'a', '*.example'), false);
 });
+
+test("with SRV discovery and no CA file, a member's certificate must also name the domain", async (t) => {
+  const server = createServer(good, (socket) => socket.on('error', () => {}));
+  t.after(() => server.close());
+  const { host, port } = parseAddress(addressOf(await listenLocally(server)));
+  const rejectionWith = async (domain: string, ...flags: string[]): Promise<string | null> => {
+    const pair = [`--peer-cert-file=${good.certFile}`, `--peer-key-file=${good.keyFile}`];
+    const { peerTls } = parseMemberFlags([...pair, `--discovery-srv=${domain}`, ...flags], {});
+    const { ca, verifier } = readCertificates(peerTls ?? assert.fail('no peer TLS'));
+    const socket = connect({ host, port, ca });
+    await once(socket, 'secureConnect');
+    const rejection = verifier.ofCalled(socket, host);
+    socket.destroy();
+    return rejection;
+  };
+  assert.equal(await rejectionWith('eu.db.example'), null);
+  assert.match(`${await rejectionWith('other.example')}`, /is not for the host other\.example/);
+  assert.equal(
+    await rejectionWith('other.example', `--peer-trusted-ca-file=${root.certFile}`),
+    null,
+  );
+});

@@ -1,4 +1,4 @@
-/** With the same flags, the peer port accepts the same certificates as etcd's. */
+/** With the same flags, the peer and metrics ports accept the same certificates as etcd's. */
 
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
@@ -46,15 +46,29 @@ const servers = {
   etcd: { command: ['etcd'], request: 'GET /version HTTP/1.0\r\n\r\n', acceptance: /200 OK/ },
 } as const;
 
-async function outcomesOf(t: TestContext, name: keyof typeof servers, ...flags: string[]) {
-  const { command, request, acceptance } = servers[name];
+const healthProbe = { request: 'GET /livez HTTP/1.0\r\n\r\n', acceptance: /^HTTP/ };
+
+async function outcomesOf(
+  t: TestContext,
+  name: keyof typeof servers,
+  target: 'peer' | 'metrics',
+  ...flags: string[]
+) {
+  const { command } = servers[name];
+  const { request, acceptance } = target === 'peer' ? servers[name] : healthProbe;
   const directory = mkdtempSync(join(tmpdir(), 'raftwright-peer-port-'));
-  const [clientPort, port = 0] = await freePorts(2);
-  const [url, peer] = [`http://127.0.0.1:${clientPort}`, `https://127.0.0.1:${port}`];
+  const [clientPort, peerPort = 0, metricsPort = 0] = await freePorts(3);
+  const port = target === 'peer' ? peerPort : metricsPort;
+  const [url, peer] = [`http://127.0.0.1:${clientPort}`, `https://127.0.0.1:${peerPort}`];
   const server = new Child(command[0], [
     ...command.slice(1),
     ...['--data-dir', directory, '--listen-client-urls', url, '--advertise-client-urls', url],
     ...['--listen-peer-urls', peer, '--initial-advertise-peer-urls', peer],
+    ...[
+      '--listen-metrics-urls',
+      `https://127.0.0.1:${metricsPort}`,
+      ...flagsOf('client', own, ca.certFile),
+    ],
     ...['--initial-cluster', `default=${peer}`, ...flagsOf('peer', own, ca.certFile), ...flags],
   ]);
   t.after(async () => {
@@ -62,7 +76,10 @@ async function outcomesOf(t: TestContext, name: keyof typeof servers, ...flags: 
     await server.ended;
     rmSync(directory, { recursive: true });
   });
-  await server.until(({ stderr }) => stderr.includes('ready to serve client requests'));
+  await server.until(
+    ({ stderr }) =>
+      stderr.includes('ready to serve client requests') && /serving metrics/.test(stderr),
+  );
   const accepts = async ({ cert, key }: Certificate): Promise<boolean> => {
     const socket = connect({ host: '127.0.0.1', port, cert, key, ca: ca.cert });
     socket.write(request);
@@ -80,19 +97,20 @@ async function outcomesOf(t: TestContext, name: keyof typeof servers, ...flags: 
 for (const name of ['raftwright', 'etcd'] as const) {
   const options = name === 'etcd' ? needsEtcd : {};
 
-  test(
-    `${name} compares the names in a peer's certificate with its source address`,
-    options,
-    async (t) => {
-      assert.deepEqual(await outcomesOf(t, name), isAccepted);
-    },
-  );
+  for (const port of ['peer', 'metrics'] as const)
+    test(
+      `${name} compares the names in a certificate with its source address at the ${port} port`,
+      options,
+      async (t) => {
+        assert.deepEqual(await outcomesOf(t, name, port), isAccepted);
+      },
+    );
 
   test(
     `${name} accepts any address with --peer-skip-client-san-verification`,
     options,
     async (t) => {
-      const outcomes = await outcomesOf(t, name, '--peer-skip-client-san-verification');
+      const outcomes = await outcomesOf(t, name, 'peer', '--peer-skip-client-san-verification');
       assert.deepEqual(new Set(Object.values(outcomes)), new Set([true]));
     },
   );

@@ -342,11 +342,14 @@ export class RaftNode<Command, Query, Result> {
       throw new TypeError(`backup path must be a non-empty string, got ${describeValue(path)}`);
     }
     const limits = this.#limitsOf(options, backupOptionKinds);
-    if (options.stale ?? this.#parts.lifecycle.hasMachineFailed)
-      return this.#parts.backups.writeStale(path);
-    const { pending } = this.#parts.lifecycle.operations;
-    pending.begin();
-    this.#resultOf(await this.#parts.backups.write(path, limits).finally(() => pending.end()));
+    const { lifecycle, backups } = this.#parts;
+    lifecycle.operations.pending.begin();
+    try {
+      if (options.stale ?? lifecycle.hasMachineFailed) await backups.writeStale(path);
+      else this.#resultOf(await backups.write(path, limits));
+    } finally {
+      lifecycle.operations.pending.end();
+    }
   }
 
   /**

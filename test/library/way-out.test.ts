@@ -1,7 +1,7 @@
 /** Follows "A diverged node" in docs/library/checks.md from each kind of stop to one state on all nodes. */
 
 import assert from 'node:assert/strict';
-import { readFileSync, writeFileSync } from 'node:fs';
+import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { temporaryDirectory } from '../system/package/packed.ts';
@@ -155,4 +155,15 @@ test('with memory, a node that has stopped because apply threw writes a backup',
   await cluster.command('a', 100);
   await assert.rejects(cluster.command('a', 666), { reason: 'stopped' });
   assert.equal(await stateAfter(await backupOf(cluster, 'a'), machine), 95);
+});
+
+test('leave waits for a stale backup', async () => {
+  const cluster = new DurableCluster({ machine: fixed, nodes: ['a'] });
+  await cluster.start('a');
+  await cluster.command('a', 1);
+  const path = join(temporaryDirectory(), 'backup');
+  const writing = cluster.node('a').backup(path, { stale: true });
+  await cluster.node('a').leave();
+  assert.ok(existsSync(path));
+  await writing;
 });

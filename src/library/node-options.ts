@@ -42,9 +42,10 @@ export interface NodeOptions<Command, Query, Result, Snapshot> {
   readonly isJoining?: boolean;
   /**
    * Lets a node whose directory was wiped or rolled back replace its previous incarnation, and rejoin in the role
-   * that it had. The value decides the role only while a node that runs 0.7.0 leads. A
-   * majority must agree, and the previous incarnation must have stopped responding. Requires a directory and
-   * `TcpNetwork`. By default, such a node is excluded until it is removed and added again.
+   * that it had, whichever role this option names. A majority must agree, and the previous incarnation must have stopped
+   * responding. Requires a directory and `TcpNetwork`.
+   *
+   * By default, such a node is excluded until it is removed and added again.
    *
    * It also lets a node with corrupt files heal itself, at startup or later: see docs/library/corruption.md.
    */

@@ -43,7 +43,7 @@ export async function nondeterminism(old: Cluster): Promise<Cluster> {
   const hasEndedProcess = disturb(old, world.rng.pick(servers));
   await untilNoneServes(old);
   world.check(
-    'wayOut',
+    'divergenceRecovery',
     hasEndedProcess || old.servers.some(({ process }) => process !== null),
     'all nodes have stopped, so storage in memory would be lost',
   );
@@ -56,7 +56,7 @@ export async function nondeterminism(old: Cluster): Promise<Cluster> {
   for (const { node } of old.servers) void node?.stop();
   await world.until('live', 'all nodes stop', () => old.servers.every(({ process }) => !process));
   const [source] = [...saved.indices].reduce((a, b) => (b[1] > a[1] ? b : a), [null, 0] as Choice);
-  world.check('wayOut', source !== null, 'no node has written a backup');
+  world.check('divergenceRecovery', source !== null, 'no node has written a backup');
   old.version = Math.max(...old.servers.map(({ version }) => version));
   old.servers = servers;
   const files = filesIn((source ?? world.rng.pick(servers)).volume, backupFolder);
@@ -99,11 +99,15 @@ async function untilNoneServes({ world, audit }: Cluster): Promise<void> {
 
 async function checkOneState({ world, servers }: Cluster): Promise<void> {
   const checksums = new Map<number, number>();
-  await world.until('wayOut', 'all nodes have applied the same commands', () => {
+  await world.until('divergenceRecovery', 'all nodes have applied the same commands', () => {
     const states = servers.flatMap(({ process }) => process?.holder.state ?? []);
     for (const { count, checksum } of states) {
       const isSame = checksums.getOrInsert(count, checksum) === checksum;
-      world.check('wayOut', isSame, `two nodes have different states after ${count} commands`);
+      world.check(
+        'divergenceRecovery',
+        isSame,
+        `two nodes have different states after ${count} commands`,
+      );
     }
     return new Set(states.map(({ count }) => count)).size === 1;
   });

@@ -90,7 +90,7 @@ const brokenNodes: readonly [Rule, string, Partial<Plan>, typeof startNodeOn][] 
     (host, options) => startNodeOn(host, { ...options, compareStates: false }),
   ],
   [
-    'wayOut',
+    'divergenceRecovery',
     'writes no backup after it has stopped',
     { steps: ['nondeterminism'] },
     async (...args) =>

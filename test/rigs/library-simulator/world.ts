@@ -12,7 +12,8 @@ export const rules = {
   running: 'no correct node is stopped by a failed self-check',
   warned: 'a node warns when it skips a self-check or a snapshot',
   wrong: 'a node with a diverged state does not serve',
-  wayOut: 'the way out of a divergence keeps all acknowledged commands, and ends with one state',
+  divergenceRecovery:
+    'recovery from a divergence keeps all acknowledged commands, and ends with one state',
   canary: 'a node with a newer machine version affects no other, and can be rolled back',
   once: 'all nodes apply each command once, in the same order',
   initial: 'all nodes apply the log to the same initial state',

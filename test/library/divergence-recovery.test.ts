@@ -4,6 +4,8 @@ import assert from 'node:assert/strict';
 import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
+import { startNode } from '../../src/library/index.ts';
+import { hangMs } from '../support/process.ts';
 import { temporaryDirectory } from '../system/package/packed.ts';
 import { advanceUntilSettled, Sum } from './cluster.ts';
 import { DurableCluster, type Options } from './durable-cluster.ts';
@@ -158,12 +160,12 @@ test('with memory, a node that has stopped because apply threw writes a backup',
 });
 
 test('leave waits for a stale backup', async () => {
-  const cluster = new DurableCluster({ machine: fixed, nodes: ['a'] });
-  await cluster.start('a');
-  await cluster.command('a', 1);
+  const options = { id: 'a', nodes: ['a'], machine: () => new Sum(), timeoutMs: hangMs };
+  const node = await startNode({ ...options, storage: 'memory' });
+  await node.command(1);
   const path = join(temporaryDirectory(), 'backup');
-  const writing = cluster.node('a').backup(path, { stale: true });
-  await cluster.node('a').leave();
+  const writing = node.backup(path, { stale: true });
+  await node.leave();
   assert.ok(existsSync(path));
   await writing;
 });

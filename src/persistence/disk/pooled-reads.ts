@@ -21,7 +21,7 @@ const hotReads = 3;
 const periodReads = 4096;
 
 /** For how long a prefetched region is assumed to stay in the page cache. */
-const cachedMs = 10_000;
+export const cachedMs = 10_000;
 
 const regionOf = (offset: number): number => Math.floor(offset / regionBytes);
 

@@ -3,6 +3,8 @@
 import assert from 'node:assert/strict';
 import { randomBytes } from 'node:crypto';
 import { test } from 'node:test';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { cachedMs } from '../../../../src/persistence/disk/pooled-reads.ts';
 import { Child, hangMs } from '../../../support/process.ts';
 import { Members, post } from '../members.ts';
 import { skip } from './injection.ts';
@@ -28,6 +30,8 @@ test('a member answers probes and metrics while a disk read hangs', { skip }, as
   const key = 'a2V5';
   await post(port, 'kv/put', { key });
   await flush(port);
+  // The puts may have prefetched the key's block. Unlike a lost volume, strace also hangs reads from the page cache.
+  await sleep(cachedMs + 1000);
   const strace = new Child('strace', [
     ...['-f', '-p', `${members.pidOf(0)}`],
     ...['-e', 'trace=pread64', '-e', 'inject=pread64:delay_enter=3600s'],

@@ -4,7 +4,6 @@
  * to replies.
  */
 
-import { randomInt } from 'node:crypto';
 import { jsonFormat, type StateMachine } from 'raftwright';
 import {
   errorReply,
@@ -78,5 +77,5 @@ const auction: Workload<Bid, null, Bid, Bid, Auction> = {
 };
 
 const node = new MaelstromNode();
-serveWorkload(node, auction, { seed: randomInt(2 ** 32) });
+serveWorkload(node, auction, { args: process.argv.slice(2) });
 await node.run();

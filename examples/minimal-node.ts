@@ -14,7 +14,6 @@
 
 import { randomInt } from 'node:crypto';
 import { createServer } from 'node:http';
-import { createInterface } from 'node:readline';
 import { parseArgs } from 'node:util';
 import {
   type Json,
@@ -213,4 +212,11 @@ function onLine(line: string): void {
   else handle(src, body, true);
 }
 
-createInterface({ input: process.stdin }).on('line', onLine).on('close', process.exit);
+// Only a newline ends a message. node:readline would also split at U+2028, which a string may contain.
+let rest = '';
+process.stdin.setEncoding('utf8').on('end', process.exit);
+process.stdin.on('data', (chunk: string) => {
+  const lines = (rest + chunk).split('\n');
+  rest = lines.pop() ?? '';
+  for (const line of lines) onLine(line);
+});

@@ -1,32 +1,40 @@
 /** Bundles the browser scripts, the programs in bin, and the package entry points. The last two share their chunks. */
 
-import { mkdirSync, rmSync, writeFileSync } from 'node:fs';
+import { hash } from 'node:crypto';
+import { globSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { basename } from 'node:path';
 import { build } from 'esbuild';
 import {
   editing,
-  forNode,
   manifest,
-  programs,
   withBufferImport,
   withoutDocComments,
-  withUrls,
   withVersion,
+  withWorkerBundles,
 } from './plugins.js';
 
-await build({
-  entryPoints: [
-    'src/observe/pages/browser/*.ts',
-    'src/lab/show/pages/browser/*.ts',
-    'src/lab/teach/theatre/main.ts',
-  ],
+const programs = 'dist/programs';
+
+rmSync('dist/browser', { recursive: true, force: true });
+const pages = globSync(['src/observe/pages/browser/*.ts', 'src/lab/show/pages/browser/*.ts']);
+const { metafile } = await build({
+  entryPoints: {
+    ...Object.fromEntries(pages.map((file) => [basename(file, '.ts'), file])),
+    theatre: 'src/lab/teach/theatre/main.ts',
+  },
   bundle: true,
   minify: true,
+  metafile: true,
   target: 'es2022',
-  outbase: 'src',
-  outdir: 'dist/src',
+  outdir: 'dist/browser',
   logLevel: 'warning',
 });
+
+// With these hashes, a clone notices that a script is out of date: see src/observe/pages/browser-script.ts.
+for (const [script, { inputs }] of Object.entries(metafile.outputs)) {
+  const hashes = Object.keys(inputs).map((file) => [file, hash('sha1', readFileSync(file))]);
+  writeFileSync(script.replace(/js$/, 'json'), JSON.stringify(Object.fromEntries(hashes)));
+}
 
 const entries = Object.values(manifest.exports)
   .filter((entry) => typeof entry !== 'string')
@@ -39,13 +47,16 @@ const entries = Object.values(manifest.exports)
 rmSync(programs, { recursive: true, force: true });
 
 const { outputFiles } = await build({
-  ...forNode,
+  bundle: true,
+  platform: 'node',
+  target: 'node26',
+  logLevel: 'warning',
   entryPoints: {
     ...Object.fromEntries(entries),
-    'raftwright-modules': 'src/main.ts',
-    'raft-node-modules': 'src/maelstrom/cli/raft-node.ts',
+    raftwright: 'src/main.ts',
+    'raft-node': 'src/maelstrom/cli/raft-node.ts',
     'maelstrom-presets': 'src/lab/cli/maelstrom-presets/main.ts',
-    'member-thread': 'src/store/thread/main.ts',
+    'member-thread': 'src/store/thread/member-thread.ts',
     'short-raft': 'course/raft.ts',
     'message-cost-thread': 'src/lab/run/harness/message-cost-thread.ts',
     'soak-worker': 'src/lab/simulate/raft/soak-worker.ts',
@@ -54,7 +65,7 @@ const { outputFiles } = await build({
   splitting: true,
   format: 'esm',
   outdir: programs,
-  plugins: [editing(withVersion, withUrls, withBufferImport, withoutDocComments)],
+  plugins: [editing(withVersion, withWorkerBundles, withBufferImport, withoutDocComments)],
   write: false,
 });
 
@@ -66,40 +77,8 @@ function withClassNames(text) {
   return text.replace(/\b_([A-Z]\w*)/g, (word, name) => (renamed.has(name) ? name : word));
 }
 
-/**
- * webpack copies the member's worker into its output, without the chunks that it imports. With `.mjs`, the copy still
- * parses as a module, so it fails on a missing import, which `startStore` reports as BUNDLED.
- */
-const withExtension = (path) => path.replace(/member-thread\.js$/, 'member-thread.mjs');
+/** Workers have the extension that `withWorkerBundles` expects. */
+const withExtension = (path) => path.replace(/-(thread|worker)\.js$/, '-$1.mjs');
 
 mkdirSync(programs);
 for (const { path, text } of outputFiles) writeFileSync(withExtension(path), withClassNames(text));
-
-/** Writes a program's launcher, which checks the Node.js version before it loads code that needs a recent one. */
-function writeLauncher(name, code) {
-  return build({
-    ...forNode,
-    target: 'node12.20',
-    // The package's `sideEffects: false` would drop the check.
-    ignoreAnnotations: true,
-    stdin: { contents: `import './scripts/check-node.cjs'; ${code}`, resolveDir: '.' },
-    external: [`./${name}-modules.js`],
-    format: 'esm',
-    outfile: `${programs}/${name}.js`,
-  });
-}
-
-await writeLauncher(
-  'raftwright',
-  "export const main = async (...args) => (await import('./raftwright-modules.js')).main(...args);",
-);
-// The node prefers the precompiled bundle from bytecode.js, which exists only in a clone.
-await writeLauncher(
-  'raft-node',
-  `import { runBundle } from './src/cli/compiled-bundle.ts';
-  const bundle = new URL('raft-node.cjs', import.meta.url);
-  export async function main(...args) {
-    const hasBundle = process.getBuiltinModule('node:fs').existsSync(bundle);
-    return (hasBundle ? runBundle(bundle) : await import('./raft-node-modules.js')).main(...args);
-  }`,
-);

@@ -1,36 +1,34 @@
-/** The options and plugins of esbuild for code that runs on Node.js. */
+/** The plugins of esbuild for code that runs on Node.js. */
 
 import { readFileSync } from 'node:fs';
-import { dirname, posix, relative, sep } from 'node:path';
+import { relative, sep } from 'node:path';
 import { transform } from 'esbuild';
 
 export const manifest = JSON.parse(readFileSync('package.json', 'utf8'));
-
-export const programs = 'dist/programs';
-
-export const forNode = { bundle: true, platform: 'node', target: 'node26', logLevel: 'warning' };
 
 /** Writes the version into the programs, so that they do not need package.json. */
 export function withVersion(text, path) {
   return path === 'src/common/version.ts' ? `export const version = '${manifest.version}';` : text;
 }
 
-/** Lets a bundled module find the files that it would find from dist/src. Workers are bundled beside it. */
-export function withUrls(text, path) {
-  const place = posix.join('..', dirname(path));
-  return text.replace(/new URL\('(.*?)', import\.meta\.url\)/g, (call, file) =>
-    /^\.\/[\w-]+-(worker|thread)\.js$/.test(file)
-      ? call
-      : `new URL('${posix.join(place, file)}', import.meta.url)`,
+/**
+ * Makes a module start the bundle of its worker, which is beside its own. webpack copies such a file into its output,
+ * without the chunks that it imports. With `.mjs`, the copy still parses as a module, so it fails on a missing import,
+ * which `startStore` reports as BUNDLED.
+ */
+export function withWorkerBundles(text) {
+  return text.replace(
+    /new URL\('[\w./]*\/([\w-]+-(?:worker|thread))\.ts', import\.meta\.url\)/g,
+    "new URL('./$1.mjs', import.meta.url)",
   );
 }
 
 /**
- * Node.js defines the global `Buffer` by a getter, which V8 calls at each use. So the store's code imports it.
+ * Node.js defines the global `Buffer` by a getter, which V8 calls at each use. So the code of servers imports it.
  * Other folders must load without Node.js.
  */
 export function withBufferImport(text, path) {
-  if (!/^src\/(store|persistence|cluster\/transport)\//.test(path)) return text;
+  if (!/^src\/(store|library|persistence|cluster\/transport)\//.test(path)) return text;
   const usesGlobal = /\bBuffer\.\w+\(/.test(text) && !text.includes("'node:buffer'");
   return usesGlobal ? `import { Buffer } from 'node:buffer';${text}` : text;
 }

@@ -46,7 +46,6 @@ const commands: ReadonlyMap<string, () => Promise<Run>> = new Map<string, () => 
 
 /** Runs a command and returns its exit status. */
 export async function main(args: readonly string[]): Promise<number> {
-  tuneGarbageCollector();
   exitOnUnhandledSignals();
   const [command, ...rest] = args;
   // `raftwright … | head` closes the pipe early. Ignore EPIPE, so that the exit status still reports the result.
@@ -68,6 +67,8 @@ export async function main(args: readonly string[]): Promise<number> {
   }
   try {
     const run = await load();
+    // After a change of its flags, V8 rejects the compiled code of Node.js's own modules, so load those first.
+    tuneGarbageCollector();
     return await run(rest);
   } catch (error) {
     if (!(error instanceof UsageError)) throw error;

@@ -110,7 +110,7 @@ const productRules: { readonly [folder: string]: Rule } = {
   'observe/instruments': { values: ['replica', 'raft', 'observe/metrics', 'common'] },
   'observe/trace': { values: ['common', 'raft', 'node:'] },
   'observe/samples': { values: [] },
-  'observe/pages': { values: ['observe/samples', 'node:'], types: ['raft'] },
+  'observe/pages': { values: ['observe/samples', 'common', 'node:'], types: ['raft'] },
   library: {
     values: [
       ...[
@@ -130,16 +130,11 @@ const productRules: { readonly [folder: string]: Rule } = {
   },
   maelstrom: {
     values: [
-      ...['replica', 'raft', 'machine', 'persistence', 'common'],
-      ...['observe/metrics', 'observe/instruments', 'observe/samples', 'node:'],
-    ],
-  },
-  'maelstrom/cli': {
-    values: [
-      ...['maelstrom', 'cli', 'replica', 'machine', 'persistence', 'common', 'observe/samples'],
+      ...['replica', 'raft', 'machine', 'persistence', 'common', 'cli', 'observe/samples'],
       ...['observe/metrics', 'observe/instruments', 'observe/trace', 'observe/pages', 'node:'],
     ],
   },
+  'maelstrom/cli': { values: ['maelstrom', 'cli', 'common'] },
   'store/cli': {
     values: [
       ...['store/client', 'store/api', 'store/rpc', 'store/server', 'store/embedded', 'store/lsm'],
@@ -396,10 +391,11 @@ test('only logs, traces and metrics read the wall clock through Date() or timeOr
   const readers = sources.filter(({ text }) => /\bnew Date\(\)|\bDate\(\)|timeOrigin/.test(text));
   const inProduct = readers.map(({ file }) => file).filter((file) => !file.startsWith('lab/'));
   assert.deepEqual(inProduct.sort(), [
-    'maelstrom/cli/node-trace.ts',
-    'maelstrom/cli/watching/create-metrics.ts',
-    'maelstrom/cli/watching/status-tracker.ts',
     'maelstrom/log-line.ts',
+    'maelstrom/metrics/scrapes.ts',
+    'maelstrom/watching/node-trace.ts',
+    'maelstrom/watching/start-metrics.ts',
+    'maelstrom/watching/status-tracker.ts',
     'observe/metrics/process-families.ts',
     'store/server/log/logger.ts',
   ]);

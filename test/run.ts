@@ -1,4 +1,4 @@
-/** `node dist/test/run.js test|integration|deep [FOLDER|FILE…]` runs a tier of tests, or a part of it. */
+/** `node test/run.ts test|integration|deep [FOLDER|FILE…]` runs a tier of tests, or a part of it. */
 
 import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir, type } from 'node:os';
@@ -36,6 +36,7 @@ function prepareEnvironment(tier: Tier): void {
   env['DEEP'] = tier === 'deep' ? '1' : '0';
   if (tier !== 'test')
     env['PATH'] = `${repositoryFile('test/support/etcd/bin')}${delimiter}${env['PATH']}`;
+  env['NODE_COMPILE_CACHE'] = repositoryFile('.cache/node');
   // With this variable, Node.js parses all root certificates at each start, which triples its cost. Tests start
   // many processes, and none reaches a registry.
   delete env['NODE_EXTRA_CA_CERTS'];
@@ -62,7 +63,7 @@ if (selection.kind === 'refused') refuse(selection.reason);
 
 prepareEnvironment(tier);
 const times = await runFiles(
-  selection.paths.map((path) => repositoryFile(`dist/test/${path.replace(/ts$/, 'js')}`)),
+  selection.paths.map((path) => repositoryFile(`test/${path}`)),
   {
     limitSeconds: limit,
     maySkip,

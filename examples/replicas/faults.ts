@@ -43,7 +43,7 @@ await rm(directory, { recursive: true });
 
 /** Resolves when the replica is ready. Each later line of its output is an invoice. */
 async function start(name: string): Promise<void> {
-  const service = fileURLToPath(new URL('service.js', import.meta.url));
+  const service = fileURLToPath(new URL('service.ts', import.meta.url));
   const replica = spawn(process.execPath, [service, name, join(directory, name), peers]);
   replicas.set(name, replica);
   const output = createInterface({ input: replica.stdout });

@@ -13,6 +13,8 @@ export function optimizeEarlyIfSmall(clusterSize: number): void {
   // The mid-tier compiler is cheap, so use it after 30 calls instead of 400.
   setFlagsFromString('--invocation-count-for-maglev=30');
   setFlagsFromString('--minimum-invocations-after-ic-update=30');
+  // Each short turn finds the CPU's caches cold, so the top-tier compiler never earns back the time that it takes.
+  setFlagsFromString('--no-turbofan');
   // Collect type feedback from the first call, so that a later heartbeat does not trigger a recompilation.
   setFlagsFromString('--no-lazy-feedback-allocation');
 }

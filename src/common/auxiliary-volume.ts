@@ -1,6 +1,6 @@
 /** A volume that holds backups, a log file or a certificate. It may be a network mount that hangs indefinitely. */
 
-import { createHash } from 'node:crypto';
+import { hash } from 'node:crypto';
 import { stat } from 'node:fs/promises';
 import { dirname } from 'node:path';
 import { type BackgroundIo, backgroundIo, type Lane, volumeLane } from './background-io.ts';
@@ -29,7 +29,7 @@ async function deviceOf(path: string): Promise<number> {
 }
 
 const laneOf = (name: string | number): Lane =>
-  volumeLane(createHash('sha256').update(`${name}`).digest().readUInt32BE() || 1);
+  volumeLane(hash('sha256', `${name}`, 'buffer').readUInt32BE() || 1);
 
 export class AuxiliaryVolume {
   readonly path: string;

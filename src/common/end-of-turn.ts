@@ -76,9 +76,6 @@ function schedule(): void {
   setImmediate(begin);
 }
 
-/** This promise's `then` queues a microtask without the `AsyncResource` that `queueMicrotask` creates. */
-const resolved = Promise.resolve();
-
 function begin(): void {
   try {
     groupingPhase.run();
@@ -86,7 +83,7 @@ function begin(): void {
     effectsPhase.run();
   } finally {
     // Delay the final write phase by a microtask, so that promises settled above can queue their responses first.
-    void resolved.then(end);
+    inMicrotask(end);
   }
 }
 

@@ -14,6 +14,10 @@ export function messageOf(error: unknown): string {
   return [error.message, causes].filter((text) => text !== '').join(': ') || error.name;
 }
 
+/** Anything that was thrown, as an Error. */
+export const errorOf = (thrown: unknown): Error =>
+  isError(thrown) ? thrown : new Error(String(thrown));
+
 /** The stack trace of anything that was thrown, or else its message. */
 export function stackOf(error: unknown): string {
   return isError(error) ? withErrnoName(error.stack ?? error.message, error) : String(error);

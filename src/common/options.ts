@@ -19,8 +19,10 @@ const kinds = {
 /** The expected type of an option's value. `any` skips the type check in this module. */
 export type Kind = keyof typeof kinds | 'any';
 
-/** The type of every option. The compiler checks that none is missing. */
-export type OptionKinds<Options> = { readonly [Name in keyof Options]-?: Kind };
+/** The type of every option. The compiler checks that none is missing, and that one that may be null is `any`. */
+export type OptionKinds<Options> = {
+  readonly [Name in keyof Options]-?: null extends Options[Name] ? 'any' : Kind;
+};
 
 /** The types of options, derived from an object that has them all, such as the defaults. */
 export function inferOptionKinds<Options extends object>(all: Options): OptionKinds<Options> {
@@ -47,8 +49,7 @@ export function checkOptionTypes<Options extends object>(
   const kindsOf = known as { readonly [name: string]: Kind };
   for (const name of memberNames(options)) {
     const value = values[name];
-    // Null counts as missing, for compatibility.
-    if (value === undefined || value === null) continue;
+    if (value === undefined) continue;
     const kind = Object.hasOwn(kindsOf, name) ? kindsOf[name] : undefined;
     if (kind === undefined) {
       const isCandidate = (option: string): boolean =>
@@ -74,7 +75,7 @@ export function checkOptionalOptions<Options extends object>(
   known: OptionKinds<Options>,
 ): void {
   checkOptionTypes(functionName, options, known);
-  const [first] = Object.entries(options).find(([, value]) => (value ?? null) !== null) ?? [];
+  const [first] = Object.entries(options).find(([, value]) => value !== undefined) ?? [];
   const names = Object.keys(known);
   if (first === undefined || names.some((name) => name in options)) return;
   throw new TypeError(

@@ -4,14 +4,8 @@ import { messageOf } from './message-of.ts';
 export class Shutdown {
   reason: string | null = null;
   hasBegun = false;
-  readonly ended: Promise<string | null>;
-  #resolve: (reason: string | null) => void = () => {};
-
-  constructor() {
-    this.ended = new Promise((resolve) => {
-      this.#resolve = resolve;
-    });
-  }
+  readonly #end = Promise.withResolvers<string | null>();
+  readonly ended: Promise<string | null> = this.#end.promise;
 
   /** Records why the replica has stopped. */
   note(reason: string): void {
@@ -28,7 +22,7 @@ export class Shutdown {
         this.note(messageOf(error));
       }
     }
-    this.#resolve(this.reason);
+    this.#end.resolve(this.reason);
     return this.reason;
   }
 }

@@ -20,7 +20,7 @@ export interface SocketAddress {
 /** The wildcard host: all IPv4 addresses of this machine, and all IPv6 addresses if it has any. */
 export const wildcardHost = '*';
 
-/** The maximum length of a socket path, in bytes (unix(7)). Node.js would silently truncate a longer one. */
+/** The maximum length of a socket path, in bytes (unix(7)). Node.js reports a longer one only as EINVAL. */
 const maxPathBytes = process.platform === 'linux' ? 107 : 103;
 
 /**

@@ -40,22 +40,8 @@ export function monotonicMs(): number {
   return reading.lastMs;
 }
 
-const resolved = Promise.resolve();
-
-/** Uses a promise unless timers are faked, because Node's `queueMicrotask` creates an `AsyncResource` for each call. */
-export function inMicrotask(action: () => void): void {
-  if ('clock' in queueMicrotask) return scheduleOnce(queueMicrotask, '_queueMicrotask', action);
-  void resolved.then(() => {
-    try {
-      action();
-    } catch (error) {
-      // Make it an uncaught exception, because a program may merely log unhandled rejections.
-      queueMicrotask(() => {
-        throw error;
-      });
-    }
-  });
-}
+export const inMicrotask = (action: () => void): void =>
+  scheduleOnce(queueMicrotask, '_queueMicrotask', action);
 
 export const inNextTick = (action: () => void): void =>
   scheduleOnce(process.nextTick, '_nextTick', action);

@@ -28,6 +28,7 @@ export type {
 export type { SimulatedDiskFaults } from './model/disk/simulated-disk.ts';
 export type { SurvivalChances } from './model/disk/survival.ts';
 export type { Faults } from './simulate/raft/faults.ts';
+export type { EarlierOperation } from './simulate/raft/machine-system.ts';
 export type { FileFaults } from './simulate/raft/node-log-store.ts';
 export { drawPlan, type Plan, type PlanChanges } from './simulate/raft/plan.ts';
 export { type SimulateOptions, simulate } from './simulate/raft/simulate.ts';

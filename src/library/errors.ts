@@ -64,20 +64,31 @@ export function parseFailure(value: unknown): Failure {
     typeof reason === 'string' && typeof what === 'string',
     'a failure must have the string fields "reason" and "what"',
   );
-  return failed(reason as OperationReason, flag(fields, 'mayHaveHappened'), what);
+  return failed(
+    reason as OperationReason,
+    flag(fields['mayHaveHappened'], 'mayHaveHappened'),
+    what,
+  );
 }
 
 export const recoveryPage = 'docs/library/recovery.md';
 
 export const quorumLossAdvice: string = `If a majority of the voters is permanently lost, see ${recoveryPage}`;
 
-/** Builds the message for a rejected operation, with advice based on this node's view of the cluster. */
+/**
+ * Builds the message for a rejected operation, with advice based on this node's view of the cluster.
+ *
+ * @param rejections see `Connection.rejections`
+ */
 export function explainRejection(
   reason: RefusedReason,
   { id, membership, leader }: RaftStatus,
+  rejections: readonly string[],
 ): string {
   const { voters, learners }: Record<'voters' | 'learners', readonly string[]> = membership;
   if (reason !== 'noLeader' && reason !== 'timedOut') return rejectionMessages[reason];
+  if (leader === null && rejections.length > 0)
+    return `no leader was found in time: ${rejections.join('; ')}`;
   if (![...voters, ...learners].includes(id)) {
     return (
       `timed out waiting for a leader: as far as this node knows, it is not a member of ` +
@@ -94,6 +105,7 @@ export const rejectionMessages: { readonly [R in RefusedReason]: string } = {
   overloaded: 'too many operations are pending',
   timedOut: 'timed out waiting for a leader to respond',
   stopped: 'this node has stopped',
+  aborted: 'the operation was aborted',
 };
 
 export const unknownOutcomeMessages: { readonly [R in UnknownReason]: string } = {
@@ -101,6 +113,7 @@ export const unknownOutcomeMessages: { readonly [R in UnknownReason]: string } =
   stopped: 'this node stopped while the command was in flight',
   compacted: 'the log entries that would show the outcome of the command have been compacted',
   forgotten: 'the cluster no longer stores the outcome of the command',
+  aborted: 'the command was aborted while it was in flight',
 };
 
 const unknownEffectMessage = 'The operation may have taken effect, or may still take effect.';

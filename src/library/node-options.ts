@@ -1,6 +1,6 @@
 /** The options of a node, their defaults, and the name of its cluster. */
 
-import { createHash } from 'node:crypto';
+import { hash } from 'node:crypto';
 import type { RejoinRole } from '../cluster/identity/former-roles.ts';
 import type { Standing } from '../cluster/identity/standing.ts';
 import type { Network } from '../cluster/transport/network.ts';
@@ -189,7 +189,7 @@ export function clusterOf({
 }
 
 function digestOf(text: string): string {
-  return createHash('sha256').update(text).digest('hex').slice(0, 16);
+  return hash('sha256', text, 'hex').slice(0, 16);
 }
 
 export const hasLeaseReads = ({ leaseReads, settings }: CommonOptions): boolean =>

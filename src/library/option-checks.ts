@@ -46,9 +46,9 @@ const nodeOptions: OptionKinds<NodeOptions<never, never, never, never>> = {
 
 /** The options for a directory or a store. */
 interface StorageOptions {
-  readonly directory?: unknown;
-  readonly segmentBytes?: unknown;
-  readonly store?: unknown;
+  readonly directory?: string;
+  readonly segmentBytes?: number;
+  readonly store?: object;
 }
 
 const storageOptions: OptionKinds<StorageOptions> = {
@@ -154,7 +154,7 @@ export function checkOptions<C, Q, R, S>(options: NodeOptions<C, Q, R, S>): void
 }
 
 function checkRejoinAs<C, Q, R, S>({ rejoinAs, storage }: NodeOptions<C, Q, R, S>): void {
-  if ((rejoinAs ?? null) === null) return;
+  if (rejoinAs === undefined) return;
   if (rejoinAs !== 'voter' && rejoinAs !== 'learner') {
     throw new TypeError(`rejoinAs must be 'voter' or 'learner', got ${describeValue(rejoinAs)}`);
   }

@@ -34,10 +34,15 @@ import type { CorruptionEvent } from './repair/corruption-event.ts';
 export interface OperationOptions {
   /** The timeout in milliseconds. Default: the node's `timeoutMs` option. */
   readonly timeoutMs?: number;
+  /**
+   * Ends the wait with the reason `aborted`. A command cannot be recalled, so its outcome is unknown, unless the signal
+   * was aborted before the call.
+   */
+  readonly signal?: AbortSignal | undefined;
 }
 
 /** The options of `RaftNode.backup`. */
-export interface BackupOptions extends OperationOptions {
+export interface BackupOptions extends Pick<OperationOptions, 'timeoutMs'> {
   /**
    * Whether to write this node's own state, which may lack commands, and only to a new file. That needs no leader, and
    * works on a stopped node. Default: true if the node has stopped because its state is wrong or `apply` has thrown.
@@ -46,8 +51,8 @@ export interface BackupOptions extends OperationOptions {
 }
 
 const noOptions: OperationOptions = {};
-const operationOptionKinds = { timeoutMs: 'number' } as const;
-const backupOptionKinds = { ...operationOptionKinds, stale: 'boolean' } as const;
+const operationOptionKinds = { timeoutMs: 'number', signal: 'object' } as const;
+const backupOptionKinds = { timeoutMs: 'number', stale: 'boolean' } as const;
 
 /** The argument list of `query`. The query may be omitted if its type includes undefined. */
 export type Asking<Query> = undefined extends Query
@@ -62,8 +67,10 @@ export interface NodeStatus extends RaftStatus {
 
 /** The subset of `NodeSupervisor` that `RaftNode` uses. */
 interface NodeLifecycle<Query> {
-  readonly replica: CurrentReplica<Query>;
-  readonly operations: Operations<Query>;
+  readonly replica: Pick<CurrentReplica<never>, 'status' | 'explain' | 'responseTimeoutMs'> & {
+    readonly replica: { prepareToLeave(): Promise<unknown> } | null;
+  };
+  readonly operations: Pick<Operations<Query>, 'submit' | 'pending' | 'isClosed'>;
   readonly ending: Shutdown;
   readonly recovery: { readonly hasState: boolean };
   readonly exclusion: string | null;
@@ -87,6 +94,8 @@ export interface NodeParts<Command, Query, Result> {
   };
   readonly controls: Pick<Controls, 'ask'>;
   readonly warnings: () => readonly string[];
+  /** See `Connection.rejections`. */
+  readonly rejections: () => readonly string[];
   readonly corruption: () => CorruptionEvent | null;
   /** The node's option `timeoutMs`. */
   readonly timeoutMs: number | undefined;
@@ -207,19 +216,28 @@ export class RaftNode<Command, Query, Result> {
   #submitCommand(command: Command, options?: OperationOptions): Promise<Outcome<Text>> {
     const limits = this.#limitsOf(options);
     const operation = { kind: 'command', command: this.#encodeCommand(command) } as const;
-    return this.#parts.lifecycle.operations.submit(operation, limits);
+    return this.#parts.lifecycle.operations.submit(operation, limits, options?.signal);
   }
 
   #submitQuery(query: QueryRequest<Query>, options?: OperationOptions): Promise<Outcome<Text>> {
     const limits = this.#limitsOf(options);
-    return this.#parts.lifecycle.operations.submit({ kind: 'query', query }, limits);
+    return this.#parts.lifecycle.operations.submit(
+      { kind: 'query', query },
+      limits,
+      options?.signal,
+    );
   }
 
-  #limitsOf(options: OperationOptions | undefined, kinds = operationOptionKinds): TimeLimits {
+  #limitsOf(
+    options: OperationOptions | undefined,
+    kinds: typeof operationOptionKinds | typeof backupOptionKinds = operationOptionKinds,
+  ): TimeLimits {
     if (options !== undefined) {
       if (typeof options !== 'object')
         throw new TypeError('options must be an object: { timeoutMs }');
-      checkOptionalOptions('an operation', options, kinds);
+      checkOptionalOptions<object>('an operation', options, kinds);
+      if (options.signal && !('aborted' in options.signal))
+        throw new TypeError('signal must be an AbortSignal, such as controller.signal');
     }
     const { timeoutMs = this.#parts.timeoutMs } = options ?? noOptions;
     if (timeoutMs !== undefined) checkTimeout(timeoutMs);
@@ -284,8 +302,9 @@ export class RaftNode<Command, Query, Result> {
 
   /** Explains in plain text what this node is waiting for, and lists its current warnings. */
   explain(): string {
-    const { lifecycle, corruption, warnings } = this.#parts;
-    const problems = [corruption()?.message, ...(lifecycle.ending.hasBegun ? [] : warnings())];
+    const { lifecycle, corruption, warnings, rejections } = this.#parts;
+    const current = lifecycle.ending.hasBegun ? [] : [...warnings(), ...rejections()];
+    const problems = [corruption()?.message, ...current];
     return (
       lifecycle.exclusion ?? [...problems, lifecycle.replica.explain()].filter(Boolean).join('\n')
     );
@@ -370,13 +389,19 @@ export class RaftNode<Command, Query, Result> {
     await this.stopped;
   }
 
+  /** For `await using`: calls `leave`. */
+  async [Symbol.asyncDispose](): Promise<void> {
+    await this.leave();
+  }
+
   #resultOf<Value>(outcome: Outcome<Value>): Value {
     switch (outcome.kind) {
       case 'done':
         return outcome.result;
       case 'refused': {
         const why =
-          this.#parts.lifecycle.exclusion ?? explainRejection(outcome.reason, this.status());
+          this.#parts.lifecycle.exclusion ??
+          explainRejection(outcome.reason, this.status(), this.#parts.rejections());
         throw this.#error(outcome.reason, false, why);
       }
       case 'unknown':

@@ -23,6 +23,8 @@ const decoder = new TextDecoder('utf-8', { fatal: true });
 export function jsonFormat<T>(parse: (value: Json) => T): SnapshotFormat<T> {
   const strings: StringFormat<T> = {
     encode(value) {
+      // Most results are small, and need neither a search nor a suffix.
+      if (typeof value === 'boolean' || (Number.isFinite(value) && value !== 0)) return `${value}`;
       const outline = new Outline();
       checkJsonValue(value, { outline });
       return withStringLimit(() => JSON.stringify(value) + copySuffix(outline));

@@ -17,8 +17,7 @@ const closes = (code: number): boolean => code === codes[']'] || code === codes[
 
 /** Describes the limit that a text exceeds, such as `nested more than 500 levels deep`. Null if there is none. */
 export function exceededLimit(text: string, limits: JsonLimits): string | null {
-  // Each array or object takes two characters.
-  if (text.length <= 2 * Math.min(limits.depth, limits.containers)) return null;
+  if (hasFewBrackets(text, Math.min(limits.depth, limits.containers))) return null;
   let depth = 0;
   let containers = 0;
   for (let at = 0; at < text.length; at++) {
@@ -32,6 +31,18 @@ export function exceededLimit(text: string, limits: JsonLimits): string | null {
     }
   }
   return null;
+}
+
+/** A quick pre-check: whether a text cannot have more than `max` arrays and objects. */
+function hasFewBrackets(text: string, max: number): boolean {
+  // Each array or object takes two characters.
+  if (text.length <= 2 * max) return true;
+  let count = 0;
+  for (const bracket of '[{') {
+    for (let at = text.indexOf(bracket); at !== -1; at = text.indexOf(bracket, at + 1))
+      if (++count > max) return false;
+  }
+  return true;
 }
 
 /** The position of the quote that ends the string at `start`, or the text's length if there is none. */

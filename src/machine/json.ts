@@ -23,14 +23,11 @@ export class ExactNumber {
 }
 
 /** A JSON value. A number is stored as an `ExactNumber` if converting it to a double would change it. */
-export type Json =
-  | null
-  | boolean
-  | number
-  | string
-  | ExactNumber
-  | readonly Json[]
-  | { readonly [member: string]: Json };
+export type Json = null | boolean | number | string | ExactNumber | readonly Json[] | JsonObject;
+
+/** An object whose members are JSON values. TypeScript accepts an `interface` only for an index signature of `any`. */
+// biome-ignore lint/suspicious/noExplicitAny: see above
+export type JsonObject = { readonly [member: string]: any };
 
 /** The maximum nesting depth of arrays and objects. Deeper values could exhaust the stack. */
 export const maxJsonDepth = 500;
@@ -47,15 +44,19 @@ export function parseJson(text: string, limits: JsonLimits = defaultLimits): Jso
   const exceeded = exceededLimit(text, limits);
   if (exceeded !== null) throw new SyntaxError(exceeded);
   const rounded: Json = JSON.parse(text);
-  if (!unusualNumber.test(text) || !hasInexactNumber(text)) return rounded;
+  if (!mayHaveInexactNumber(text) || !hasInexactNumber(text)) return rounded;
   return withExactNumbers(rounded, JSON.parse(quoteInexactNumbers(text)));
 }
 
-/**
- * A quick pre-check for numbers that may lose precision: fractions, exponents, -0 and integers of 16 or more digits. It
- * may also match inside strings.
- */
-const unusualNumber = /[0-9](?:[.eE]|[0-9]{15})|-0/;
+const fractionOrNegativeZero = /\d[.eE]|-0/;
+
+/** Integers from 9 * 10 ** 15 on. With its digits written out, V8 skips through a text ten times as fast as with `{17}`. */
+const largeInteger = new RegExp(`9${'\\d'.repeat(15)}|${'\\d'.repeat(17)}`);
+
+/** A quick pre-check, which may also match inside strings. */
+function mayHaveInexactNumber(text: string): boolean {
+  return fractionOrNegativeZero.test(text) || largeInteger.test(text);
+}
 
 /** Returns false if `at` is out of bounds. */
 function isDigitAt(text: string, at: number): boolean {

@@ -68,8 +68,7 @@ function fromItems(items: readonly Json[]): LogsSnapshot {
     }
     const fields = objectOf(item, 'a snapshot item');
     const key = stringOf(fields['key'], 'key');
-    const log = logs.get(key) ?? [];
-    if (log.push(required(fields, 'message')) === 1) logs.set(key, log);
+    logs.getOrInsert(key, []).push(required(fields, 'message'));
   }
   const lengths = [...logs].map(([key, messages]) => [key, messages, messages.length] as const);
   return { logs: lengths, committed };

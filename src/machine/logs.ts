@@ -64,8 +64,8 @@ export class LogsMachine implements StateMachine<LogsCommand, LogsQuery, LogsRes
 
   apply(command: LogsCommand): LogsResult {
     if (command.kind === 'send') {
-      const log = this.#logs.get(command.key) ?? [];
-      if (log.push(command.message) === 1) this.#logs.set(command.key, log);
+      const log = this.#logs.getOrInsert(command.key, []);
+      log.push(command.message);
       return { kind: 'sent', offset: log.length - 1 };
     }
     for (const [key, offset] of command.offsets) {

@@ -138,8 +138,8 @@ function parseSuffix(suffix: string) {
  * @throws SyntaxError if the suffix refers to a value that does not exist
  */
 export function applySuffix(values: unknown[], text: string): void {
+  if (text.charCodeAt(text.length - 1) > space) return;
   const suffix = text.slice(text.trimEnd().length);
-  if (suffix === '') return;
   const { linked, originals, negative, frozen } = parseSuffix(suffix);
   const containers: Container[] = [];
   let [links, zeros, negated] = [0, 0, 0];

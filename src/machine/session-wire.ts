@@ -19,9 +19,9 @@ export function parseSessionCommand<Command>(
     case 'openSession':
       return { kind: 'openSession', owner: parseOwner(fields['owner']) };
     case 'command': {
-      const session = positiveIntegerField(fields, 'session');
-      const sequence = positiveIntegerField(fields, 'sequence');
-      const firstOpen = positiveIntegerField(fields, 'firstOpen');
+      const session = positiveInteger(fields['session'], 'session');
+      const sequence = positiveInteger(fields['sequence'], 'sequence');
+      const firstOpen = positiveInteger(fields['firstOpen'], 'firstOpen');
       if (firstOpen > sequence) throw new TypeError('firstOpen must not exceed sequence');
       const command = parse(fields['command']);
       return { kind: 'command', session, sequence, firstOpen, command };
@@ -43,7 +43,7 @@ export function parseSessionResult<Result>(
   const { kind } = fields;
   switch (kind) {
     case 'opened':
-      return { kind, session: positiveIntegerField(fields, 'session') };
+      return { kind, session: positiveInteger(fields['session'], 'session') };
     case 'applied':
     case 'answered':
       return { kind, result: parse(fields['result']) };
@@ -68,13 +68,27 @@ function parseOwner(value: unknown): SessionOwner {
 }
 
 /** Reads a session ID or sequence number. Both start at 1. */
-function positiveIntegerField(
-  fields: { readonly [member: string]: unknown },
-  name: string,
-): number {
-  const value = fields[name];
+function positiveInteger(value: unknown, name: string): number {
   if (typeof value !== 'number' || !Number.isSafeInteger(value) || value < 1) {
     throw new TypeError(`${name} must be a positive integer`);
   }
   return value;
+}
+
+/** Parses a machine's commands and results. Each function throws when its value is not valid. */
+export interface WireFormat<Command, Result> {
+  parseCommand(value: unknown): Command;
+  parseResult(value: unknown): Result;
+}
+
+/** Extends a machine's parsers with the session fields that peer messages have. */
+export function sessionWireFormat<Command, Result>(
+  machine: WireFormat<Command, Result>,
+): WireFormat<SessionCommand<Command>, SessionResult<Result>> {
+  const parseCommand = (value: unknown): Command => machine.parseCommand(value);
+  const parseResult = (value: unknown): Result => machine.parseResult(value);
+  return {
+    parseCommand: (value) => parseSessionCommand(value, parseCommand),
+    parseResult: (value) => parseSessionResult(value, parseResult),
+  };
 }

@@ -17,21 +17,16 @@
 export type { Batch } from '../machine/batches.ts';
 export { ExactNumber, type Json } from '../machine/json.ts';
 export type { Observer } from '../replica/observer.ts';
+export type { CustomWorkload, Exchange } from './custom-workload.ts';
 export { errorCodes, RpcError } from './errors.ts';
 export type { Body, MaelstromMessage } from './message.ts';
-export {
-  type Handler,
-  MaelstromNode,
-  type NodeObserver,
-  type NodeOptions,
-  type Reply,
-  type RequestContext,
-  type RpcOptions,
-} from './node.ts';
+export { MaelstromNode } from './node.ts';
+export type { Handler, NodeObserver, NodeOptions, Reply, RequestContext } from './node-options.ts';
 export type { WorkloadObserver } from './observer.ts';
 export { errorReply } from './outcome-reply.ts';
 export type { MessageSink } from './output.ts';
 export { integerField, textField } from './request-fields.ts';
+export type { RpcOptions } from './rpcs.ts';
 export type { ServeOptions } from './serve-options.ts';
 export { serveWorkload } from './serve-workload.ts';
 export { KeyValueService, TimestampService } from './services.ts';

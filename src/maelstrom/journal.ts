@@ -9,7 +9,7 @@
  * Each new snapshot and each start replace the file. A kill can tear only the last line, which was not acknowledged.
  */
 
-import { closeSync, existsSync, openSync, readFileSync, writeFileSync } from 'node:fs';
+import { closeSync, existsSync, openSync, readFileSync, writeFileSync, writeSync } from 'node:fs';
 import { messageOf } from '../common/message-of.ts';
 import { parseJson } from '../machine/json.ts';
 import { privateFileMode } from '../persistence/disk/private-files.ts';
@@ -109,7 +109,10 @@ export class Journal<Command> implements LogStore<Command> {
 
   #append(line: string): void {
     this.#fd ??= openSync(this.#options.file, 'a', privateFileMode);
-    writeFileSync(this.#fd, line);
+    // `writeFileSync` continues after a short write, but spends more time on its options than on the write.
+    const written = writeSync(this.#fd, line);
+    if (written < Buffer.byteLength(line))
+      writeFileSync(this.#fd, Buffer.from(line).subarray(written));
   }
 
   #closeFile(): void {

@@ -1,12 +1,7 @@
 /** Types, formats and `serveWorkload` specialized for lin-kv; see workloads/lin-kv.ts. */
 
 import type { SnapshotFormat } from '../machine/encoded-snapshots.ts';
-import type {
-  KeyValueCommand,
-  KeyValueMachine,
-  KeyValueQuery,
-  KeyValueResult,
-} from '../machine/key-value.ts';
+import type { KeyValueCommand, KeyValueMachine } from '../machine/key-value.ts';
 import type { MaelstromNode } from './node.ts';
 import type { ServeOptions } from './serve-options.ts';
 import { serveWorkload } from './serve-workload.ts';
@@ -14,12 +9,7 @@ import type { Logged } from './stored-workload.ts';
 import { workloadLogFormat } from './workload-store.ts';
 import { linKv } from './workloads/lin-kv.ts';
 
-export type LinKvOptions = ServeOptions<
-  KeyValueCommand,
-  KeyValueQuery,
-  KeyValueResult,
-  KeyValueMachine
->;
+export type LinKvOptions = ServeOptions<KeyValueCommand, KeyValueMachine>;
 
 /** A batch of key-value commands with its client session, as stored in the Raft log. */
 export type LoggedCommand = Logged<KeyValueCommand>;

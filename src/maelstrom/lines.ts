@@ -35,9 +35,13 @@ export class LineReader {
   #emitAsciiLines(chunk: Buffer, length: number): boolean {
     if (this.#partBytes > 0 || length > this.#maxBytes || chunk[length - 1] !== newline)
       return false;
-    const lines = chunk.toString('utf8', 0, length - 1);
-    if (lines.length !== length - 1 || lines.includes('\ufffd')) return false;
-    for (const text of lines.split('\n')) this.#onLine({ kind: 'text', text, bytes: text.length });
+    const lines = chunk.toString(undefined, 0, length);
+    if (lines.length !== length || lines.includes('\ufffd')) return false;
+    for (let start = 0; start < length;) {
+      const end = lines.indexOf('\n', start);
+      this.#onLine({ kind: 'text', text: lines.slice(start, end), bytes: end - start });
+      start = end + 1;
+    }
     return true;
   }
 

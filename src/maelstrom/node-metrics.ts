@@ -11,7 +11,7 @@ import type { Clock } from '../replica/index.ts';
 import { registerLinkTraffic } from './metrics/link-traffic.ts';
 import { registerMessageMetrics } from './metrics/messages.ts';
 import { type CountedWorkload, registerRequests } from './metrics/requests.ts';
-import type { NodeObserver } from './node.ts';
+import type { NodeObserver } from './node-options.ts';
 import type { WorkloadObserver } from './observer.ts';
 
 /** The observers that update a node's metrics. Pass them to the workload and to the `MaelstromNode`. */

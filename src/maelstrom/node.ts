@@ -1,109 +1,48 @@
 /** A node of any Maelstrom workload. */
 
-import { randomInt } from 'node:crypto';
-import type { Readable, Writable } from 'node:stream';
 import { escapeControls } from '../common/escape-controls.ts';
 import { messageOf, stackOf } from '../common/message-of.ts';
-import { onAbort } from '../common/on-abort.ts';
-import { checkOptionalOptions, checkOptionTypes, type OptionKinds } from '../common/options.ts';
+import { checkOptionTypes } from '../common/options.ts';
 import { isNativePromise } from '../common/realm.ts';
-import { inNextTurn } from '../common/timers.ts';
-import { type Cancel, type Clock, realClock } from '../replica/index.ts';
+import { inMicrotask, inNextTurn } from '../common/timers.ts';
+import { type Clock, realClock } from '../replica/clock.ts';
+import { Turn } from '../replica/turn.ts';
 import { errorCodes, malformed, RpcError } from './errors.ts';
 import { isStdin, readChunks } from './input.ts';
+import { joinHooks } from './join-hooks.ts';
 import { logToStderr } from './log-line.ts';
 import { abbreviate, MalformedLineLog } from './malformed-line-log.ts';
 import { type Body, checkNodeIds, type MaelstromMessage, type ReturnAddress } from './message.ts';
 import { MessageReader, type ParsedLine } from './message-reader.ts';
-import { lineWriterTo, type MessageSink, maxUnreadBytes } from './output.ts';
+import {
+  type Handler,
+  type NodeObserver,
+  type NodeOptions,
+  nodeOptionKinds,
+  type Reply,
+} from './node-options.ts';
+import { errorReply } from './outcome-reply.ts';
+import { lineWriterTo, type MessageSink, maxUnreadBytes, type OnLine } from './output.ts';
+import { type RpcOptions, Rpcs } from './rpcs.ts';
 
-/** Request metadata that is passed to a handler along with the body. */
-export interface RequestContext {
-  /** The sender of the request. */
+/** @internal A message for a listener. */
+export interface IncomingRequest {
   readonly src: string;
-  /** Whether the sender expects a reply. */
-  readonly wantsReply: boolean;
-  /**
-   * Whether the message was sent before `init`. This happens because Maelstrom queues some messages while a node is
-   * down.
-   */
-  readonly isOlderThanInit?: boolean;
+  readonly body: Body;
+  readonly replyTo: ReturnAddress | null;
+  /** The size of its line. */
+  readonly bytes: number;
+  /** See `RequestContext`. */
+  readonly isOlderThanInit: boolean;
+  /** Whether it arrived after `init`, but before the node was ready. */
+  readonly hasWaitedForInit: boolean;
 }
 
-/** The body of a reply. The node adds `in_reply_to`. */
-export type Reply = Omit<Body, 'msg_id' | 'in_reply_to'> & { readonly type: string };
+/** @internal What a listener returns if it will call `respond`, after it has returned. */
+export const later: unique symbol = Symbol('later');
 
-/**
- * Handles one type of message. The return value is the reply, which may be of type "error", or undefined for no reply.
- * If the handler throws an RpcError, the node replies with that error. For any other exception, it replies with the
- * indefinite error 13.
- */
-export type Handler<RequestBody extends Body = Body> = (
-  body: RequestBody,
-  context: RequestContext,
-) => Reply | undefined | Promise<Reply | undefined>;
-
-/** Receives all events of a node, for metrics. */
-export interface NodeObserver {
-  /** Called for each incoming message. `type` is null if no handler is registered for the message's type. */
-  onReceived?(type: string | null): void;
-  /** A message of this type was sent. */
-  onSent?(type: string): void;
-  /** Called when the node sends an error reply, with the Maelstrom error code. */
-  onErrorSent?(code: number): void;
-  /** A line or a message could not be parsed. */
-  onMalformedLine?(): void;
-  /** Called for each valid input line, with its sender and its size in bytes. */
-  onLineRead?(src: string, bytes: number): void;
-  /** Called for each output line, with its recipient and its size in bytes. */
-  onLineWritten?(dest: string, bytes: number): void;
-}
-
-/** The options of a node. All are optional: by default, a node uses the process's own streams. */
-export interface NodeOptions {
-  /** The input and output streams. They default to stdin and stdout; other writes to stdout then go to stderr. */
-  readonly input?: Readable;
-  readonly output?: Writable;
-  /** Receives outgoing messages instead of `output`. With a sink, deliver incoming messages by calling `receive`. */
-  readonly sink?: MessageSink;
-  /** Writes one log line, with control characters already escaped. The default writes to stderr with a timestamp. */
-  readonly log?: (line: string) => void;
-  /** The clock for timeouts. Defaults to the real clock. */
-  readonly clock?: Clock;
-  /** Receives all events, for metrics. */
-  readonly observer?: NodeObserver;
-  /** The maximum line length, in bytes. A longer line is rejected with error 12. */
-  readonly maxLineBytes?: number;
-  /** After the input ends, how long to wait for running handlers, and again for the output to flush, in ms. */
-  readonly maxDrainMs?: number;
-}
-
-const optionKinds: OptionKinds<NodeOptions> = {
-  input: 'object',
-  output: 'object',
-  sink: 'any',
-  log: 'function',
-  clock: 'object',
-  observer: 'object',
-  maxLineBytes: 'number',
-  maxDrainMs: 'number',
-};
-
-/** The timeout and abort signal of an RPC. */
-export interface RpcOptions {
-  /** How long to wait for the reply before rejecting with error code 0 (timeout). Default: 1000. */
-  readonly timeoutMs?: number;
-  /** Aborts waiting for the reply. `rpc` then rejects with the signal's reason. */
-  readonly signal?: AbortSignal;
-}
-
-export const rpcOptionKinds: OptionKinds<RpcOptions> = { timeoutMs: 'number', signal: 'object' };
-
-interface PendingRpc {
-  readonly dest: string;
-  readonly resolve: (body: Body) => void;
-  readonly reject: (error: unknown) => void;
-}
+/** @internal Like a `Handler`, without a promise. */
+export type Listener = (request: IncomingRequest) => Reply | undefined | typeof later;
 
 /** The node's ID and cluster membership, as received in the `init` message. */
 interface Identity {
@@ -132,14 +71,16 @@ const maxOpenBytes = 64 * 1024 * 1024;
 export class MaelstromNode {
   readonly #options: NodeOptions;
   readonly #writer: MessageSink;
+  /** All output of a turn is written with one system call. */
+  readonly #turn = new Turn({ defer: inMicrotask }, () => this.#writer.flush());
   readonly #log: (line: string) => void;
   readonly #malformedLineLog: MalformedLineLog;
   readonly #clock: Clock;
-  readonly #observer: NodeObserver;
+  #observer: NodeObserver;
   readonly #maxLineBytes: number;
-  readonly #maxDrainMs: number;
-  readonly #handlers = new Map<string, Handler>();
-  readonly #rpcs = new Map<number, PendingRpc>();
+  #maxDrainMs: number;
+  readonly #listeners = new Map<string, Listener>();
+  readonly #rpcs: Rpcs;
   readonly #initializers: (() => void | Promise<void>)[] = [];
   readonly #endCallbacks: (() => void)[] = [];
   #mapUnknownTypeError: (error: RpcError, body: Body) => RpcError = (error) => error;
@@ -153,26 +94,25 @@ export class MaelstromNode {
   /** The size of the early messages, and of those whose handlers are running. */
   #openBytes = 0;
   #beforeInitReply: (() => Promise<void>) | null = null;
-  #afterInput: (() => void) | null = null;
+  #aroundInput = (handleLines: () => void): void => handleLines();
   #onMessage: ((message: MaelstromMessage) => void) | null = null;
-  #nextMsgId: number;
   #runningHandlers = 0;
   #onIdle: (() => void) | null = null;
 
   constructor(options: NodeOptions = {}) {
-    checkOptionTypes('MaelstromNode', options, optionKinds);
+    checkOptionTypes('MaelstromNode', options, nodeOptionKinds);
     this.#options = options;
     const log = options.log ?? logToStderr;
     this.#log = (line) => log(escapeControls(line));
     this.#malformedLineLog = new MalformedLineLog(this.#log);
     this.#clock = options.clock ?? realClock;
     this.#observer = options.observer ?? {};
-    const onLine = this.#observer.onLineWritten?.bind(this.#observer) ?? null;
+    const onLine: OnLine = (dest, bytes) => this.#observer.onLineWritten?.(dest, bytes);
     this.#writer = options.sink ?? lineWriterTo(options.output, onLine);
     this.#maxLineBytes = options.maxLineBytes ?? defaultMaxLineBytes;
     this.#maxDrainMs = options.maxDrainMs ?? 1000;
-    // A random start keeps a late reply from before a restart from matching a new request.
-    this.#nextMsgId = randomInt(2 ** 47);
+    this.#rpcs = new Rpcs(this.#clock);
+    this.#listeners.set('init', this.#listenerFor(this.#initialize));
   }
 
   /** This node's name. Throws before `init` has arrived. */
@@ -207,6 +147,26 @@ export class MaelstromNode {
     return this.#readsStdin;
   }
 
+  /** @internal Whether the node reads stdin when it runs. Otherwise it belongs to a unit test or a simulation. */
+  get hasProcessStreams(): boolean {
+    return this.#options.sink === undefined && isStdin(this.#options.input);
+  }
+
+  /** @internal Adds an observer to that of the options. */
+  observe(observer: NodeObserver): void {
+    this.#observer = joinHooks(this.#observer, observer);
+  }
+
+  /** @internal Changes the default of `maxDrainMs`. */
+  drainFor(ms: number): void {
+    this.#maxDrainMs = this.#options.maxDrainMs ?? ms;
+  }
+
+  /** @internal Whether a sender is a node of this cluster. False before `init`. */
+  isPeer(src: string): boolean {
+    return this.#identity?.nodeIds.includes(src) ?? false;
+  }
+
   /** @internal Whether the input stream has ended. */
   get hasInputEnded(): boolean {
     return this.#hasInputEnded;
@@ -237,9 +197,9 @@ export class MaelstromNode {
     this.#onMessage = listener;
   }
 
-  /** @internal Calls `action` after each group of messages that were read together. */
-  afterInput(action: () => void): void {
-    this.#afterInput = action;
+  /** @internal Lets `wrap` run the handling of the lines that were read together. Their output is written after it. */
+  aroundInput(wrap: (handleLines: () => void) => void): void {
+    this.#aroundInput = wrap;
   }
 
   /** Calls `action` after the node has answered its last request. */
@@ -249,9 +209,14 @@ export class MaelstromNode {
 
   /** Registers the handler for a message type. Throws if the type already has a handler, or is "init". */
   handle<RequestBody extends Body>(type: string, handler: Handler<RequestBody>): void {
+    this.listen(type, this.#listenerFor(handler as unknown as Handler));
+  }
+
+  /** @internal Like `handle`, for a listener. */
+  listen(type: string, listener: Listener): void {
     if (type === 'init') throw new Error('init is answered by the node itself; use onInit');
-    if (this.#handlers.has(type)) throw new Error(`a handler for ${type} is already registered`);
-    this.#handlers.set(type, handler as unknown as Handler);
+    if (this.#listeners.has(type)) throw new Error(`a handler for ${type} is already registered`);
+    this.#listeners.set(type, listener);
   }
 
   /** Sets a callback that can replace the "not supported" error (code 10) for unknown message types after `init`. */
@@ -265,8 +230,9 @@ export class MaelstromNode {
   }
 
   /** Sends a message without waiting for a reply. */
-  send(dest: string, body: Body): void {
+  send(dest: string, body: Reply): void {
     this.#observer.onSent?.(body.type);
+    this.#turn.open();
     this.#writer.push({ src: this.id, dest, body });
   }
 
@@ -278,29 +244,7 @@ export class MaelstromNode {
    * still take effect.
    */
   rpc(dest: string, body: Reply, options: RpcOptions = {}): Promise<Body> {
-    checkOptionalOptions('rpc', options, rpcOptionKinds);
-    const { timeoutMs = 1000, signal } = options;
-    const msgId = this.#nextMsgId++;
-    return new Promise((resolve, reject) => {
-      if (signal?.aborted) return reject(signal.reason);
-      const cleanUps: Cancel[] = [];
-      const end = (action: () => void): void => {
-        this.#rpcs.delete(msgId);
-        for (const cleanUp of cleanUps) cleanUp();
-        action();
-      };
-      const fail = (error: unknown): void => end(() => reject(error));
-      this.#rpcs.set(msgId, {
-        dest,
-        resolve: (reply) => end(() => resolve(reply)),
-        reject: fail,
-      });
-      const onTimeout = (): void =>
-        fail(new RpcError(errorCodes.timeout, `no reply from ${dest} within ${timeoutMs} ms`));
-      cleanUps.push(this.#clock.after(timeoutMs, onTimeout));
-      if (signal !== undefined) cleanUps.push(onAbort(signal, () => fail(signal.reason)));
-      this.send(dest, { ...body, msg_id: msgId });
-    });
+    return this.#rpcs.call(dest, (id) => this.send(dest, { ...body, msg_id: id }), options);
   }
 
   /**
@@ -311,14 +255,13 @@ export class MaelstromNode {
   async run(): Promise<void> {
     const { input, output = process.stdout } = this.#options;
     this.#readsStdin = isStdin(input);
-    const isPeer = (src: string): boolean => this.#identity?.nodeIds.includes(src) ?? false;
+    const isPeer = (src: string): boolean => this.isPeer(src);
     const reader = new MessageReader({ maxLineBytes: this.#maxLineBytes, isPeer }, (received) =>
       this.#handleLine(received),
     );
     await new Promise<void>((resolve) => {
       const stream = readChunks(input, (chunk, length) => {
-        reader.push(chunk, length);
-        this.#afterInput?.();
+        this.#turn.run(() => this.#aroundInput(() => reader.push(chunk, length)));
         if (this.bufferedBytes <= maxUnreadBytes) return;
         stream.pause();
         this.#writer.flush(() => stream.resume());
@@ -360,7 +303,7 @@ export class MaelstromNode {
     const { fault, text, replyTo } = received;
     this.#observer.onMalformedLine?.();
     this.#malformedLineLog.record(fault, text);
-    this.#replyError(replyTo, malformed(fault));
+    this.#reply(replyTo, this.errorReplyFor(malformed(fault)));
   }
 
   /** Handles a message, as `run` does for each line. */
@@ -368,20 +311,21 @@ export class MaelstromNode {
     this.#receive(message, 0);
   }
 
-  #receive(message: MaelstromMessage, bytes: number): void {
+  #receive(message: MaelstromMessage, bytes: number, hasWaitedForInit = false): void {
     this.#onMessage?.(message);
-    const { src, dest, body } = message;
-    if (body.in_reply_to !== undefined) return this.#handleReply(message, body.in_reply_to);
+    const { id, src, dest, body } = message;
+    if (body.in_reply_to !== undefined) {
+      this.#observer.onReceived?.('reply');
+      return this.#rpcs.handleReply(message, body.in_reply_to);
+    }
     const { type } = body;
-    const handler = type === 'init' ? this.#initialize : this.#handlers.get(type);
-    this.#observer.onReceived?.(handler === undefined ? null : type);
+    const listener = this.#listeners.get(type);
+    this.#observer.onReceived?.(listener === undefined ? null : type);
     const replyTo = body.msg_id === undefined ? null : { to: src, from: dest, msgId: body.msg_id };
-    if (handler === undefined) {
+    if (listener === undefined) {
       const error = new RpcError(errorCodes.notSupported, `unknown type: ${abbreviate(type)}`);
-      return this.#replyError(
-        replyTo,
-        this.#identity === null ? error : this.#mapUnknownTypeError(error, body),
-      );
+      const explained = this.#identity === null ? error : this.#mapUnknownTypeError(error, body);
+      return this.#reply(replyTo, this.errorReplyFor(explained));
     }
     const isFull = this.#openBytes > maxOpenBytes;
     if (!this.#isReady && type !== 'init') {
@@ -392,44 +336,42 @@ export class MaelstromNode {
     }
     // Messages without a `msg_id`, such as those of Raft, must get through, because the open requests wait for them.
     if (isFull && replyTo !== null) return this.#replyUnavailable(replyTo, 'overloaded');
-    if (this.#identity === null) this.#initId = message.id ?? 0;
-    this.#call(handler, message, replyTo, bytes);
-  }
-
-  #call(
-    handler: Handler,
-    message: MaelstromMessage,
-    replyTo: ReturnAddress | null,
-    bytes: number,
-  ): void {
-    const { id, src, body } = message;
+    if (this.#identity === null) this.#initId = id ?? 0;
     const isOlderThanInit = id !== undefined && id < this.#initId;
-    try {
-      const result = handler(body, { src, wantsReply: replyTo !== null, isOlderThanInit });
-      // Fast path: most peer messages are handled synchronously, with an immediate reply or none.
-      if (!isNativePromise(result)) return this.#reply(replyTo, result);
-      void this.#replyLater(replyTo, result, bytes);
-    } catch (error) {
-      this.#replyError(replyTo, this.#asRpcError(error));
-    }
+    this.#call(listener, { src, body, replyTo, bytes, isOlderThanInit, hasWaitedForInit });
   }
 
-  async #replyLater(
-    replyTo: ReturnAddress | null,
-    reply: Promise<Reply | undefined>,
-    bytes: number,
-  ): Promise<void> {
-    this.#runningHandlers++;
-    this.#openBytes += bytes;
+  #call(listener: Listener, request: IncomingRequest): void {
+    let reply: ReturnType<Listener>;
     try {
-      this.#reply(replyTo, await reply);
+      reply = listener(request);
     } catch (error) {
-      // This also catches a reply that cannot be serialized.
-      this.#replyError(replyTo, this.#asRpcError(error));
+      reply = this.errorReplyFor(error);
     }
+    if (reply !== later) return this.#reply(request.replyTo, reply);
+    this.#runningHandlers++;
+    this.#openBytes += request.bytes;
+  }
+
+  /** @internal Answers a request whose listener has returned `later`. Undefined sends no reply. */
+  respond(request: IncomingRequest, reply: Reply | undefined): void {
+    this.#reply(request.replyTo, reply);
     this.#runningHandlers--;
-    this.#openBytes -= bytes;
+    this.#openBytes -= request.bytes;
     this.#checkIdle();
+  }
+
+  #listenerFor(handler: Handler): Listener {
+    return (request) => {
+      const { src, body, replyTo, isOlderThanInit } = request;
+      const result = handler(body, { src, wantsReply: replyTo !== null, isOlderThanInit });
+      if (!isNativePromise(result)) return result;
+      result.then(
+        (reply) => this.respond(request, reply),
+        (error) => this.respond(request, this.errorReplyFor(error)),
+      );
+      return later;
+    };
   }
 
   /** Calls `onIdle` now if no request is pending, and otherwise when the last one completes. */
@@ -438,45 +380,38 @@ export class MaelstromNode {
     if (this.#runningHandlers === 0 && this.#earlyMessages.length === 0) onIdle?.();
   }
 
-  #asRpcError(error: unknown): RpcError {
-    if (error instanceof RpcError) return error;
+  /** @internal The reply for an exception. Any other than an RpcError is logged, and gets the indefinite error 13. */
+  errorReplyFor(error: unknown): Reply {
+    if (error instanceof RpcError) return errorReply(error.code, error.message);
     const text = stackOf(error);
     // Log each stack frame separately, because the logger escapes newlines.
     for (const line of `a handler failed: ${text}`.split(/\n(?= {4}at )/)) this.#log(line);
-    return new RpcError(errorCodes.crash, messageOf(error));
-  }
-
-  #handleReply({ src, body }: MaelstromMessage, inReplyTo: number): void {
-    this.#observer.onReceived?.('reply');
-    const rpc = this.#rpcs.get(inReplyTo);
-    if (rpc === undefined || rpc.dest !== src) return; // late, or from the wrong sender
-    if (body.type !== 'error') return rpc.resolve(body);
-    const { code, text } = body;
-    rpc.reject(
-      new RpcError(
-        typeof code === 'number' ? code : errorCodes.crash,
-        typeof text === 'string' ? text : 'error reply has no text field',
-      ),
-    );
+    return errorReply(errorCodes.crash, messageOf(error));
   }
 
   #reply(replyTo: ReturnAddress | null, reply: Reply | undefined): void {
     if (replyTo === null || reply === undefined) return;
+    try {
+      this.#write(replyTo, reply);
+    } catch (error) {
+      // The reply cannot be serialized.
+      this.#write(replyTo, this.errorReplyFor(error));
+    }
+  }
+
+  #write(replyTo: ReturnAddress, reply: Reply): void {
     const { type, code } = reply;
     if (type === 'error' && typeof code === 'number') this.#observer.onErrorSent?.(code);
     this.#observer.onSent?.(type);
     // Put the spread last: V8 is many times slower on a leading spread of objects with varying shapes.
     const body = { in_reply_to: replyTo.msgId, ...reply };
+    this.#turn.open();
     // Before `init`, the node does not know its ID, so it replies from the address that the request was sent to.
     this.#writer.push({ src: this.#identity?.id ?? replyTo.from, dest: replyTo.to, body });
   }
 
-  #replyError(replyTo: ReturnAddress | null, error: RpcError): void {
-    this.#reply(replyTo, { type: 'error', code: error.code, text: error.message });
-  }
-
   #replyUnavailable(replyTo: ReturnAddress | null, text: string): void {
-    this.#reply(replyTo, { type: 'error', code: errorCodes.temporarilyUnavailable, text });
+    this.#reply(replyTo, errorReply(errorCodes.temporarilyUnavailable, text));
   }
 
   readonly #initialize: Handler = async ({ node_id, node_ids }, { src }) => {
@@ -510,7 +445,7 @@ export class MaelstromNode {
   #receiveEarly(): void {
     const messages = this.#earlyMessages.splice(0);
     for (const { bytes } of messages) this.#openBytes -= bytes;
-    for (const { message, bytes } of messages) this.#receive(message, bytes);
+    for (const { message, bytes } of messages) this.#receive(message, bytes, true);
     this.#checkIdle();
   }
 

@@ -8,7 +8,6 @@
 
 import { writeSync } from 'node:fs';
 import type { Writable } from 'node:stream';
-import { inMicrotask } from '../common/timers.ts';
 import type { MaelstromMessage } from './message.ts';
 
 /** Receives a node's messages, one by one. */
@@ -58,7 +57,6 @@ export class LineWriter implements MessageSink {
     if (this.#stream.writableLength > maxBufferedBytes) return;
     const line = `${JSON.stringify(message)}\n`;
     const bytes = Buffer.byteLength(line);
-    if (this.#bytes === 0) inMicrotask(this.#writeLines);
     this.#lines += line;
     this.#bytes += bytes;
     this.#onLine?.(message.dest, bytes);
@@ -70,7 +68,7 @@ export class LineWriter implements MessageSink {
     if (taken !== undefined) this.#write(Buffer.alloc(0), taken);
   }
 
-  readonly #writeLines = (): void => {
+  #writeLines(): void {
     const lines = this.#lines;
     const bytes = this.#bytes;
     if (bytes === 0) return;
@@ -79,7 +77,7 @@ export class LineWriter implements MessageSink {
     const written = this.#writeDirectly(lines);
     // Write a Buffer. If the reader is slow, V8 would keep a queued string as a rope of many small allocations.
     if (written < bytes) this.#write(Buffer.from(lines).subarray(written));
-  };
+  }
 
   /**
    * Bypasses the stream while it has nothing queued, which saves about a tenth of a node's CPU time. Returns the number

@@ -1,21 +1,20 @@
-/** The library entry point for a workload. It connects the same parts as maelstrom/cli/raft-node.ts, except for the metrics. */
+/** Makes a node serve a workload. `bin/lin-kv` is one call of this function. */
 
+import { basename } from 'node:path';
 import type { StateMachine } from '../machine/machine.ts';
-import type { LogStore } from '../persistence/log-store.ts';
-import { MemoryStore } from '../persistence/memory.ts';
-import { realClock } from '../replica/index.ts';
+import { type CustomWorkload, checkWorkload, withJsonDefaults } from './custom-workload.ts';
 import type { MaelstromNode } from './node.ts';
-import { Deadlines } from './quirks/deadlines.ts';
-import { holdInitReply } from './quirks/init-reply.ts';
-import { storeForRun } from './quirks/run-store.ts';
-import { findTestRun } from './quirks/test-run.ts';
-import { ReplicatedMachine } from './replicated-machine.ts';
-import { handleRequests } from './requests.ts';
-import { checkServeOptions, type ServeOptions } from './serve-options.ts';
-import type { Logged } from './stored-workload.ts';
-import type { Workload } from './workload.ts';
+import { flagsOrExit } from './node-flags.ts';
+import { Environment } from './quirks/environment.ts';
+import { replicate } from './replicate.ts';
+import { checkServeOptions, type ServeOptions, withFlags } from './serve-options.ts';
+import { watch } from './watching/watch.ts';
 
-/** Sets up `node` to serve a workload, replicated with Raft. Call this before `node.run()`. */
+/**
+ * Sets up `node` to serve a workload, replicated with Raft, with logs, metrics and traces. Call this before `node.run()`.
+ *
+ * @throws TypeError if the workload or an option is invalid
+ */
 export function serveWorkload<
   Command,
   Query,
@@ -24,30 +23,18 @@ export function serveWorkload<
   Machine extends StateMachine<Command, Query, Result, Snapshot>,
 >(
   node: MaelstromNode,
-  workload: Workload<Command, Query, Result, Snapshot, Machine>,
-  options: ServeOptions<Command, Query, Result, Machine>,
+  custom: CustomWorkload<Command, Query, Result, Snapshot, Machine>,
+  options: ServeOptions<Command, Machine> = {},
 ): void {
   checkServeOptions(options);
-  const { clock = realClock, observer = {}, requestTimeoutMs = null, createStore } = options;
-  const run = findTestRun();
-  const { isUnderMaelstrom = !createStore && run.launcher !== null } = options;
-  const deadlines = new Deadlines(workload.name, { requestTimeoutMs, isUnderMaelstrom, clock });
+  const workload = withJsonDefaults(checkWorkload(custom));
+  // The environment variables are meant for the process, and not for each node of a unit test.
+  const env = node.hasProcessStreams ? process.env : {};
+  const flags = flagsOrExit(basename(process.argv[1] ?? 'node'), options.args ?? [], env);
+  const merged = withFlags(options, flags);
 
-  // These are functions, because `readsStdin` is known only when the node runs.
-  const isSimulated = (): boolean =>
-    !node.readsStdin && run.launcher === null && clock !== realClock;
-  const isUnitTest = (): boolean => !node.readsStdin && run.directory === null;
-  const openStore = async (): Promise<LogStore<Logged<Command>>> => {
-    const store = createStore?.();
-    if (isSimulated() || isUnitTest()) return store ?? new MemoryStore();
-    if (store !== undefined && !(store instanceof MemoryStore)) return store;
-    return await storeForRun({ node, workload, run, memory: store });
-  };
-  const raft = new ReplicatedMachine(node, workload.machine, {
-    ...options,
-    openStore,
-    isSimulated,
-  });
-  holdInitReply(node, raft, run.launcher);
-  handleRequests(node, workload, raft, { deadlines, observer, clock });
+  // Where the node's data is, and how long its clients wait.
+  const environment = new Environment(workload, merged);
+  const watching = () => watch(node, { workload, flags, run: environment.run, env });
+  replicate(node, workload, { ...merged, environment, watch: watching });
 }

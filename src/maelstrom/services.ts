@@ -6,7 +6,8 @@
 import { checkOptionalOptions } from '../common/options.ts';
 import type { Json } from '../machine/json.ts';
 import { errorCodes, RpcError } from './errors.ts';
-import { type MaelstromNode, type RpcOptions, rpcOptionKinds } from './node.ts';
+import type { MaelstromNode } from './node.ts';
+import { type RpcOptions, rpcOptionKinds } from './rpcs.ts';
 
 /**
  * A key-value service. `lin-kv` is linearizable. `seq-kv` is sequentially consistent: a read may

@@ -8,7 +8,7 @@ import type { MachineKit } from '../machine/machine-kit.ts';
 import type { Definition } from '../observe/metrics/definition.ts';
 import type { Operation } from '../replica/index.ts';
 import type { Body } from './message.ts';
-import type { Reply } from './node.ts';
+import type { Reply } from './node-options.ts';
 
 /** The operation for a request, or the reply if no operation is needed. */
 export type Asked<Command, Query> =

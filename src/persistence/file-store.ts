@@ -235,6 +235,11 @@ export class FileStore<Command> implements LogStore<Command> {
     }
   }
 
+  /** For `await using`: calls `close`. */
+  async [Symbol.asyncDispose](): Promise<void> {
+    await this.close();
+  }
+
   #requireLoaded(): { readonly log: SegmentedLog<Command>; readonly snapshots: SnapshotFiles } {
     if (this.#log === null || this.#snapshots === null)
       throw new Error('FileStore is not loaded: call load() first');

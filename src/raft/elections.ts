@@ -9,6 +9,7 @@
  */
 
 import { assert } from './assert.ts';
+import type { RoleChangeReason } from './contract.ts';
 import { isHardStateDurable, sendWhenDurable } from './durability.ts';
 import { resetElectionTimer, tickElectionTimer } from './election-timer.ts';
 import { notifyLeader } from './follower.ts';
@@ -72,11 +73,11 @@ export function tickElection(
 }
 
 /** Becomes a candidate and starts an election, in the steps of Figure 2. (Paper 5.2) */
-function startElection(state: RaftState<unknown>, isTransfer: boolean): void {
+function startElection(state: RaftState<unknown>, reason: RoleChangeReason): void {
   // Increment the term, and vote for this node. `countOwnVote` counts that vote once it is durable.
   enterTerm(state, asTerm(state.currentTerm + 1), state.id);
-  const role = createCandidate(isTransfer);
-  changeRole(state, role, isTransfer ? 'transferReceived' : 'preVoteWon');
+  const role = createCandidate(reason === 'transferReceived');
+  changeRole(state, role, reason);
   // Reset the election timer.
   resetElectionTimer(state);
   // Send RequestVote to all other voters.
@@ -145,8 +146,10 @@ function addOnce(nodes: NodeId[], node: NodeId): void {
 
 /** Begins an election with a pre-vote (pre-vote.ts), which a sole voter wins immediately. */
 function startPreVote(state: RaftState<unknown>): void {
+  state.timers.campaigns++;
+  if (state.settings.preVote === false) return startElection(state, 'electionTimeout');
   const role = becomePreCandidate(state);
-  if (hasWonPreVote(state, role)) startElection(state, false);
+  if (hasWonPreVote(state, role)) startElection(state, 'preVoteWon');
 }
 
 /** Counts a voter's response. With the pre-votes of a majority, the node becomes a candidate. */
@@ -156,7 +159,7 @@ export function handlePreVoteResponse(
   message: PreVoteResponse,
 ): void {
   recordPreVote(state, role, message);
-  if (hasWonPreVote(state, role)) startElection(state, false);
+  if (hasWonPreVote(state, role)) startElection(state, 'preVoteWon');
 }
 
 /** Retransmits the vote requests from time to time, because a request or its response may have been lost. */
@@ -196,6 +199,6 @@ export function handleTimeoutNow(
   const mayVote = membershipInEffect(state).voters.includes(state.id);
   // The leader has missed that this node is behind: see transfer.ts.
   if (state.isBehind && role.leader === message.from) notifyLeader(state);
-  else if (mayVote && role.leader === message.from) startElection(state, true);
+  else if (mayVote && role.leader === message.from) startElection(state, 'transferReceived');
   else drop(state, message, 'stale');
 }

@@ -114,7 +114,7 @@ function isOverloaded(state: RaftState<unknown>, leader: Leader): boolean {
 export function tickLeader(state: RaftState<unknown>, leader: Leader, lateTicks: number): void {
   tickProgress(state, leader, lateTicks);
   // Without a quorum, step down. The pre-vote at the next tick lets the followers know.
-  if (!hasRecentQuorum(state, leader)) {
+  if (state.settings.checkQuorum !== false && !hasRecentQuorum(state, leader)) {
     becomeFollower(state, null, 'quorumLost');
     expireElectionTimer(state);
     return;

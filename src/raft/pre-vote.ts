@@ -27,7 +27,6 @@ import { asTerm } from './types.ts';
  * its first pre-vote in one round trip, however short its timeouts still are.
  */
 export function becomePreCandidate(state: RaftState<unknown>): PreCandidate {
-  state.timers.campaigns++;
   resetElectionTimer(state);
   const earlier = state.currentTerm === 0 && state.role.kind === 'preCandidate' ? state.role : null;
   const role: PreCandidate = {

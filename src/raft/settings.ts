@@ -74,6 +74,10 @@ export interface Settings {
    * Default: false, so followers learn the commit index from the next message.
    */
   readonly promptCommits?: boolean;
+  /** For experiments. If false, a node starts an election as soon as its timer expires. Default: true. */
+  readonly preVote?: boolean;
+  /** For experiments. If false, a leader does not step down when it loses contact with a quorum. Default: true. */
+  readonly checkQuorum?: boolean;
 }
 
 /**
@@ -130,7 +134,9 @@ export function settingsForSize(settings: Settings, size: number): Settings {
 /** @throws InvariantViolation naming the first invalid setting. */
 export function checkSettings(settings: Settings): void {
   const { electionTimeoutTicks, priority, trailingEntries, quietTicks, ...others } = settings;
-  const { leaseReads, promptCommits = false, staggerSnapshots = false, ...numbers } = others;
+  const { leaseReads, promptCommits = false, staggerSnapshots = false, ...rest } = others;
+  const { preVote = true, checkQuorum = true, ...numbers } = rest;
+  const switches = { leaseReads, promptCommits, staggerSnapshots, preVote, checkQuorum };
   const { min, max } = electionTimeoutTicks;
   for (const [name, value] of Object.entries({ priority, trailingEntries, quietTicks })) {
     assert(
@@ -138,7 +144,7 @@ export function checkSettings(settings: Settings): void {
       `${name} must be a non-negative integer: ${value}`,
     );
   }
-  for (const [name, value] of Object.entries({ leaseReads, promptCommits, staggerSnapshots })) {
+  for (const [name, value] of Object.entries(switches)) {
     assert(typeof value === 'boolean', `${name} must be true or false: ${value}`);
   }
   for (const [name, value] of Object.entries({ min, max, ...numbers })) {
@@ -147,6 +153,7 @@ export function checkSettings(settings: Settings): void {
       `${name} must be a positive integer: ${value}`,
     );
   }
+  assert(!leaseReads || (preVote && checkQuorum), 'leaseReads requires preVote and checkQuorum');
   assert(max >= 2 * min, `electionTimeoutTicks.max ${max} must be at least ${2 * min} (twice min)`);
   assert(
     settings.heartbeatTicks < min,

@@ -10,51 +10,66 @@ import type { Clock } from './clock.ts';
 import type { Observer } from './observer.ts';
 import { openSnapshot, restoreParts } from './restoring.ts';
 import { SnapshotWriter } from './snapshot-writer.ts';
+import type { WorkQueue } from './work-queue.ts';
+
+export type OnResult<Command, Result> = (entry: CommandEntry<Command>, result: Result) => void;
+
+export interface Applier<Command, Query, Result> {
+  /** Applies entries. `onResult` gets the result of each command. */
+  apply(
+    entries: readonly Entry<Command>[],
+    onResult: OnResult<Command, Result>,
+    done: () => void,
+  ): void;
+  query(query: Query, done: (result: Result) => void): void;
+  /** Takes a snapshot of the state after the entries so far, and saves it. */
+  takeSnapshot(meta: SnapshotMeta, done: (failure: Error | null) => void): void;
+  /** Restores a snapshot from the store. `done` gets false when the store cannot read it. */
+  restore(meta: SnapshotMeta, done: (isRestored: boolean) => void): void;
+  /** Stops using the state machine. Store reads that complete after this call are ignored. */
+  stop(): void;
+}
 
 export interface ApplierOptions<Command, Query, Result> {
   readonly machine: StateMachine<Command, Query, Result, Uint8Array>;
   readonly store: LogStore<Command>;
   readonly clock: Clock;
   readonly observer?: Observer;
+  /**
+   * Called when the machine throws while it produces a snapshot. The log is not compacted until the next snapshot is
+   * due. If this function throws, the replica stops. Default: the replica stops.
+   */
+  readonly onSnapshotError?: (error: unknown) => void;
 }
 
-export type OnResult<Command, Result> = (entry: CommandEntry<Command>, result: Result) => void;
-
-export class Applier<Command, Query, Result> {
+/** Applies all committed entries at once, which suits a machine that is quick and keeps its state in memory. */
+export class DirectApplier<Command, Query, Result> implements Applier<Command, Query, Result> {
   readonly #machine: StateMachine<Command, Query, Result, Uint8Array>;
   readonly #store: LogStore<Command>;
   readonly #clock: Clock;
   readonly #observer: Observer;
-  readonly #onFailure: (error: unknown) => void;
+  readonly #queue: WorkQueue;
   readonly #snapshots: SnapshotWriter;
-  /** The work that waits while the applier is paused. Null while it is not. */
-  #queuedActions: (() => void)[] | null = null;
-  #isStopped = false;
 
-  /** @param onFailure called when the machine has thrown: its state can no longer be trusted */
-  constructor(
-    options: ApplierOptions<Command, Query, Result>,
-    onFailure: (error: unknown) => void,
-  ) {
-    const { machine, store, clock, observer = {} } = options;
+  constructor(options: ApplierOptions<Command, Query, Result>, queue: WorkQueue) {
+    const { machine, store, clock, observer = {}, onSnapshotError = rethrow } = options;
     this.#machine = machine;
     this.#store = store;
     this.#clock = clock;
     this.#observer = observer;
-    this.#onFailure = onFailure;
+    this.#queue = queue;
     this.#snapshots = new SnapshotWriter(options, {
-      attempt: (action) => this.#attempt(action),
-      onMachineError: (error) => this.handleSnapshotError(error),
+      attempt: (action) => queue.attempt(action),
+      onMachineError: onSnapshotError,
     });
   }
 
-  /** Applies entries. `onResult` gets the result of each command. */
   apply(
     entries: readonly Entry<Command>[],
     onResult: OnResult<Command, Result>,
     done: () => void,
   ): void {
-    this.run(() => {
+    this.#queue.run(() => {
       const startMs = this.#observer.onApplied === undefined ? 0 : this.#clock.now();
       for (const entry of entries)
         if (entry.kind === 'command') onResult(entry, this.#machine.apply(entry.command));
@@ -64,35 +79,26 @@ export class Applier<Command, Query, Result> {
   }
 
   query(query: Query, done: (result: Result) => void): void {
-    this.run(() => done(this.#machine.query(query)));
+    this.#queue.run(() => done(this.#machine.query(query)));
   }
 
-  /** Takes a snapshot of the state after the entries so far, and saves it. */
   takeSnapshot(meta: SnapshotMeta, done: (failure: Error | null) => void): void {
-    this.run(() => this.beginSnapshot(meta, done));
+    this.#queue.run(() => this.#snapshots.begin(meta, done));
   }
 
-  protected beginSnapshot(meta: SnapshotMeta, done: (failure: Error | null) => void): void {
-    this.#snapshots.begin(meta, done);
-  }
-
-  protected handleSnapshotError(error: unknown): void {
-    this.#onFailure(error);
-  }
-
-  /** Restores a snapshot from the store. `done` gets false when the store cannot read it. */
   restore({ index }: SnapshotMeta, done: (isRestored: boolean) => void): void {
+    const queue = this.#queue;
     // Open the snapshot now, because the store may replace it with a newer one while the restore is queued.
     const opening = openSnapshot(this.#store, this.#machine, index);
     if (opening === null) return this.#restoreWhole(index, done);
     // Avoid an unhandled rejection. The failure is handled when the queued restore runs.
     opening.catch(() => {});
-    this.run(() => {
+    queue.run(() => {
       const restoring = opening.then(async (snapshot) => {
-        if (snapshot !== null) await restoreParts(this.#machine, snapshot, () => !this.#isStopped);
+        if (snapshot !== null) await restoreParts(this.#machine, snapshot, () => !queue.isStopped);
         return snapshot !== null;
       });
-      this.continueAfter(restoring, done);
+      queue.continueAfter(restoring, done);
       this.#snapshots.abort();
     });
   }
@@ -109,54 +115,19 @@ export class Applier<Command, Query, Result> {
       whole = part;
       resume?.();
     });
-    this.run(() => {
+    this.#queue.run(() => {
       if (whole !== undefined) return restore();
-      const endWait = this.pause();
+      const endWait = this.#queue.pause();
       resume = () => endWait(restore);
     });
   }
 
-  /** Stops using the state machine. Store reads that complete after this call are ignored. */
   stop(): void {
-    this.#isStopped = true;
+    this.#queue.isStopped = true;
     this.#snapshots.close();
   }
+}
 
-  /** Runs `action` now, or after the earlier work if the applier is paused. */
-  protected run(action: () => void): void {
-    if (this.#isStopped) return;
-    if (this.#queuedActions === null) this.#attempt(action);
-    else this.#queuedActions.push(action);
-  }
-
-  /** Pauses the applier, so that later work is queued. The returned function runs `first` and then the queued work. */
-  protected pause(): (first: () => void) => void {
-    this.#queuedActions = [];
-    return (first) => {
-      const waiting = this.#queuedActions ?? [];
-      this.#queuedActions = null;
-      this.run(first);
-      for (const next of waiting) this.run(next);
-    };
-  }
-
-  /** Pauses all effects until the promise settles. A rejection counts as a state machine failure. */
-  protected continueAfter<Value>(waiting: Promise<Value>, next: (value: Value) => void): void {
-    const resume = this.pause();
-    waiting.then(
-      (value) => resume(() => next(value)),
-      (error) =>
-        resume(() => {
-          throw error;
-        }),
-    );
-  }
-
-  #attempt(action: () => void): void {
-    try {
-      action();
-    } catch (error) {
-      this.#onFailure(error);
-    }
-  }
+function rethrow(error: unknown): never {
+  throw error;
 }

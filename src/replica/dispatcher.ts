@@ -21,10 +21,9 @@ import {
   type LogIndex,
   type NodeId,
 } from '../raft/index.ts';
-import type { Driver, OnOutcome } from './driver.ts';
 import { LocalSession } from './local-session.ts';
-import type { Outcome } from './operation.ts';
-import { slowestBytesPerMs } from './relaying/failure-detector.ts';
+import { done, type Outcome } from './operation.ts';
+import type { OnOutcome, RaftAccess } from './raft-access.ts';
 import type { ReplicaOptions } from './replica-options.ts';
 import {
   type Attempt,
@@ -38,6 +37,7 @@ import {
   type Request,
   Requests,
 } from './requests.ts';
+import type { SendPolicy } from './send-policy.ts';
 import type { ForwardResponse } from './transport.ts';
 
 /** The retry timeout backs off to at most this multiple of its initial value. */
@@ -49,44 +49,51 @@ const maxBackoffFactor = 4;
  */
 const rejectionBackoffStepMs = 20;
 
+/** How often to check whether a leader is still working on a request whose deadline has passed. */
+const overrunPollMs = 20;
+
 export class Dispatcher<Command, Query, Result> {
   readonly #options: ReplicaOptions<Command, Query, Result>;
-  readonly #driver: Driver<Command, Query, Result>;
-  readonly #requests = new Requests<Command, Query, Result>((request) => this.release(request));
+  readonly #raft: RaftAccess<Command, Query, Result>;
+  readonly #policy: SendPolicy<Command, Query, Result>;
+  readonly #requests = new Requests<Command, Query, Result>((request) => this.#release(request));
   readonly #session: LocalSession<Command, Query, Result>;
   #leader: NodeId | null = null;
+  #isStopped = false;
   #nextAttempt: number;
   /** A lower bound on the next retry time of all pending requests. */
   #earliestRetryMs = Number.POSITIVE_INFINITY;
 
   constructor(
     options: ReplicaOptions<Command, Query, Result>,
-    driver: Driver<Command, Query, Result>,
+    raft: RaftAccess<Command, Query, Result>,
+    policy: SendPolicy<Command, Query, Result>,
   ) {
     const incarnation = options.incarnation ?? randomIncarnation(createRandom(options.seed));
     this.#options = options;
-    this.#driver = driver;
+    this.#raft = raft;
+    this.#policy = policy;
     this.#session = new LocalSession({ node: options.id, life: incarnation });
     this.#nextAttempt = incarnation * sequencesPerIncarnation;
   }
 
   /** The leader as far as this node knows. Null if there is none, or if the replica has stopped. */
   get leader(): NodeId | null {
-    return this.#driver.stopReason === null ? this.#leader : null;
+    return this.#leader;
   }
 
   /** Whether requests can make progress: a follower must be able to reach the leader, and a leader a quorum. */
   get hasUsableLeader(): boolean {
     const { leader } = this;
-    const driver = this.#driver;
-    if (leader !== this.#options.id) return leader !== null && driver.reaches(leader);
-    const membership = driver.view.memberships.at(-1)?.membership;
-    return membership !== undefined && hasQuorum(membership, (node) => driver.reaches(node));
+    const raft = this.#raft;
+    if (leader !== this.#options.id) return leader !== null && raft.reaches(leader);
+    const membership = raft.view.memberships.at(-1)?.membership;
+    return membership !== undefined && hasQuorum(membership, (node) => raft.reaches(node));
   }
 
   /** How long a leader has to answer before a retry. After this time, followers also give up on a silent leader. */
-  protected get retryTimeoutMs(): number {
-    return this.#driver.responseTimeoutMs(this.leader);
+  get #retryTimeoutMs(): number {
+    return this.#raft.responseTimeoutMs(this.leader);
   }
 
   /** The number of open requests. */
@@ -111,16 +118,12 @@ export class Dispatcher<Command, Query, Result> {
   }
 
   submit(request: NewRequest<Command, Query, Result>): void {
-    this.dispatchNew(this.#requests.open(request));
-    this.#driver.setTimer();
-  }
-
-  protected dispatchNew(request: Request<Command, Query, Result>): void {
-    this.#dispatch(request);
+    this.#dispatch(this.#requests.open(request));
   }
 
   /** Handles a leader change by sending all pending requests to the new leader, even those already sent elsewhere. */
   setLeader(leader: NodeId | null): void {
+    if (this.#isStopped) return;
     this.#leader = leader;
     if (leader === null) return;
     // Open the session now, so that no client has to wait for it.
@@ -139,46 +142,58 @@ export class Dispatcher<Command, Query, Result> {
 
   /** Retries requests that have waited long enough, and ends those whose deadline has passed. */
   tick(nowMs: number): void {
-    if (nowMs >= this.#requests.dueMs) this.#requests.expire(nowMs, this.slowUntilMs());
-    if (this.#leader !== null && nowMs >= this.#earliestRetryMs) this.retryDue(nowMs);
+    if (nowMs >= this.#requests.dueMs) this.#expire(nowMs);
+    if (this.#leader !== null && nowMs >= this.#earliestRetryMs) this.#retryDue(nowMs);
   }
 
-  /** Until this time, requests that allow it may exceed their deadline. */
-  slowUntilMs(): number {
-    return 0;
+  #expire(nowMs: number): void {
+    const slowUntilMs = this.#policy.slowUntilMs();
+    this.#requests.expire(nowMs, (request) =>
+      this.#policy.waitsForLeader && this.#isWithLeader(request)
+        ? nowMs + overrunPollMs
+        : slowUntilMs,
+    );
   }
 
-  protected retryDue(nowMs: number): void {
+  /** Whether this node has a leader, and the request has been submitted or can be. */
+  #isWithLeader({ attempts }: Request<Command, Query, Result>): boolean {
+    return this.#leader !== null && (attempts.length > 0 || this.hasUsableLeader);
+  }
+
+  #retryDue(nowMs: number): void {
     this.#earliestRetryMs = Number.POSITIVE_INFINITY;
     for (const request of this.#requests.all) {
       if (request.retryAtMs <= nowMs) this.#dispatch(request);
-      else this.retryAt(request, request.retryAtMs);
+      else this.#retryAt(request, request.retryAtMs);
     }
   }
 
   stop(): void {
+    this.#isStopped = true;
+    this.#leader = null;
     this.#requests.stop();
   }
 
-  protected retryAt(request: Request<Command, Query, Result>, atMs: number): void {
+  #retryAt(request: Request<Command, Query, Result>, atMs: number): void {
     request.retryAtMs = atMs;
     this.#earliestRetryMs = Math.min(this.#earliestRetryMs, atMs);
   }
 
   #dispatch(request: Request<Command, Query, Result>): void {
-    if (this.#leader !== null && this.hasUsableLeader) this.attempt(request, this.#leader);
-    // `attempt` may have changed `retryAtMs`, so update the earliest retry time.
-    this.retryAt(request, request.retryAtMs);
+    if (this.#leader !== null && this.hasUsableLeader) this.#attempt(request, this.#leader);
+    // `#attempt` may have changed `retryAtMs`, so update the earliest retry time.
+    this.#retryAt(request, request.retryAtMs);
   }
 
   /** Sends a command to the leader, or a query to the local core. */
-  protected attempt(request: Request<Command, Query, Result>, leader: NodeId): void {
+  #attempt(request: Request<Command, Query, Result>, leader: NodeId): void {
     const { operation } = request;
     if (operation?.kind === 'query') return this.#submitToCore(request, operation);
+    if (!this.#policy.maySend(request)) return;
     const command = this.#session.commandFor(request);
     if (command === null) return;
     if (leader === this.#options.id) this.#submitToCore(request, command);
-    else this.forward(request, leader, command);
+    else this.#forward(request, leader, command);
   }
 
   /** Submits a request to the local core, unless it is already pending there. Local requests need no retry timer. */
@@ -191,51 +206,49 @@ export class Dispatcher<Command, Query, Result> {
     if (isPendingAt(request, id)) return;
     const attempt = { to: id, number: this.#nextAttempt++ };
     beginAttempt(request, attempt);
+    request.onAttempt?.(false);
     const onOutcome: OnOutcome<Result> = (outcome) =>
       this.#handleOutcome(request, attempt, outcome);
-    if (payload.kind === 'query') this.#driver.read(payload.query, onOutcome);
-    else this.#driver.propose(payload, request.bytes, onOutcome);
+    if (payload.kind === 'query') this.#raft.read(payload.query, onOutcome);
+    else this.#raft.propose(payload, request.bytes, onOutcome);
   }
 
   /** Sends a command to the leader on another node, and sets the time of its retry. */
-  protected forward(
+  #forward(
     request: Request<Command, Query, Result>,
     to: NodeId,
     command: SessionCommand<Command>,
   ): void {
-    const timeoutMs = this.backOff(request);
+    const isOverdue = request.retryDelayMs > 0;
+    const nowMs = this.#options.clock.now();
+    this.#backOff(request, nowMs);
+    if (isPendingAt(request, to) && !this.#policy.mayResend(request, to, isOverdue)) return;
     const attempt = { to, number: this.#nextAttempt++ };
     beginAttempt(request, attempt);
-    this.#driver.send({
+    request.onAttempt?.(true);
+    this.#raft.send({
       kind: 'forwardRequest',
       from: this.#options.id,
       to,
       id: request.id,
       attempt: attempt.number,
       command,
-      timeoutMs,
+      timeoutMs: attemptTimeoutMs(request, nowMs),
       bytes: request.bytes,
     });
   }
 
-  /** Sets the time of the request's next retry. Returns how long the leader should keep the current attempt. */
-  protected backOff(request: Request<Command, Query, Result>): number {
-    const { retryTimeoutMs } = this;
-    const nowMs = this.#options.clock.now();
+  /** Sets the time of the request's next retry. */
+  #backOff(request: Request<Command, Query, Result>, nowMs: number): void {
+    const retryTimeoutMs = this.#retryTimeoutMs;
     const doubledMs = Math.min(2 * request.retryDelayMs, maxBackoffFactor * retryTimeoutMs);
     request.retryDelayMs = doubledMs === 0 ? retryTimeoutMs : doubledMs;
-    request.retryAtMs = nowMs + request.retryDelayMs + this.transferMs(request);
-    return attemptTimeoutMs(request, nowMs);
-  }
-
-  /** How much longer a large command may take, before it is sent again. */
-  protected transferMs({ bytes }: Request<Command, Query, Result>): number {
-    return Math.floor(bytes / slowestBytesPerMs);
+    request.retryAtMs = nowMs + request.retryDelayMs + this.#policy.transferMs(request);
   }
 
   #openSession(): void {
     const request = this.#session.beginOpening();
-    if (request !== null) this.retryAt(this.#requests.open(request), 0);
+    if (request !== null) this.#retryAt(this.#requests.open(request), 0);
   }
 
   /** Handles the response to a forwarded command. */
@@ -260,7 +273,7 @@ export class Dispatcher<Command, Query, Result> {
       const sent = request.command?.kind === 'command' ? request.command : null;
       const isSame = sent?.session === command.session && sent.sequence === command.sequence;
       if (isSame && this.#usesLocalResult(request, result))
-        this.#handleResult(request, result, index);
+        this.#handleResult(request, { kind: 'done', result, index });
     }
   }
 
@@ -289,7 +302,7 @@ export class Dispatcher<Command, Query, Result> {
     if (!endAttempt(request, attempt)) return false;
     switch (outcome.kind) {
       case 'done':
-        this.#handleResult(request, outcome.result, outcome.index);
+        this.#handleResult(request, outcome);
         break;
       case 'refused':
         this.#handleRejection(request, attempt, outcome);
@@ -297,7 +310,7 @@ export class Dispatcher<Command, Query, Result> {
       case 'unknown':
         // Retrying is safe: if the command was already applied, the session returns the cached result.
         request.hasUnknownAttempt = true;
-        if (outcome.reason === 'stopped') this.retryElsewhere(request, attempt);
+        if (outcome.reason === 'stopped') this.#retryElsewhere(request, attempt);
         else this.#retrySoon(request);
         break;
     }
@@ -310,44 +323,47 @@ export class Dispatcher<Command, Query, Result> {
     attempt: Attempt,
     outcome: Extract<Outcome<never>, { kind: 'refused' }>,
   ): void {
-    if (outcome.reason !== 'overloaded') return this.retryElsewhere(request, attempt);
+    if (outcome.reason !== 'overloaded') return this.#retryElsewhere(request, attempt);
     if (!opensSession(request) && definitelyHadNoEffect(request)) {
       return this.#requests.settle(request, outcome);
     }
-    this.retryAfterTimeout(request);
+    this.#retryAfterTimeout(request);
   }
 
-  /** Retries a request whose receiver has stopped, or is giving up leadership. */
-  protected retryElsewhere(request: Request<Command, Query, Result>, _attempt: Attempt): void {
-    this.#retrySoon(request);
+  /**
+   * Retries a request whose receiver has stopped, or is giving up leadership. A large command waits for the next leader
+   * or the timeout, because the same node would not accept it.
+   */
+  #retryElsewhere(request: Request<Command, Query, Result>, { to }: Attempt): void {
+    if (to === this.#leader && this.#policy.isLarge(request)) this.#retryAfterTimeout(request);
+    else this.#retrySoon(request);
   }
 
-  protected retryAfterTimeout(request: Request<Command, Query, Result>): void {
-    this.retryAt(request, this.#options.clock.now() + this.retryTimeoutMs);
+  #retryAfterTimeout(request: Request<Command, Query, Result>): void {
+    this.#retryAt(request, this.#options.clock.now() + this.#retryTimeoutMs);
   }
 
   /** Schedules a retry of the request with backoff, unless it is already pending at the current leader. */
   #retrySoon(request: Request<Command, Query, Result>): void {
     if (isPendingAt(request, this.#leader)) return;
     request.retryDelayMs = 0;
-    this.retryAt(request, this.#options.clock.now() + request.refusalDelayMs);
+    this.#retryAt(request, this.#options.clock.now() + request.refusalDelayMs);
     request.refusalDelayMs = Math.min(
       2 * request.refusalDelayMs + rejectionBackoffStepMs,
-      this.retryTimeoutMs,
+      this.#retryTimeoutMs,
     );
   }
 
   /** Handles the state machine's result for a request: completes the request, or reacts to a session change. */
   #handleResult(
     request: Request<Command, Query, Result>,
-    result: SessionResult<Result>,
-    index: LogIndex,
+    { result, index, stageUs }: Extract<Outcome<SessionResult<Result>>, { kind: 'done' }>,
   ): void {
     switch (result.kind) {
       case 'applied':
       case 'answered':
         if (opensSession(request)) return;
-        return this.#requests.settle(request, { kind: 'done', result: result.result, index });
+        return this.#requests.settle(request, done(result.result, index, stageUs));
       case 'opened':
         if (opensSession(request)) return this.#handleSessionOpened(request, result.session, index);
         // A correct leader returns `opened` only for an `openSession` request. For any other request, this result is
@@ -389,11 +405,12 @@ export class Dispatcher<Command, Query, Result> {
       return this.#requests.settle(request, { kind: 'unknown', reason: 'forgotten' });
     }
     this.#session.releaseSequence(request);
-    this.retryAt(request, 0);
+    this.#retryAt(request, 0);
   }
 
   /** Called when no client is waiting for the request any more. */
-  protected release(request: Request<Command, Query, Result>): void {
+  #release(request: Request<Command, Query, Result>): void {
     this.#session.recordEnded(request);
+    this.#policy.release(request);
   }
 }

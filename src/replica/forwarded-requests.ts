@@ -9,12 +9,16 @@
 import { TransientMap } from '../common/transient-map.ts';
 import type { SessionCommand, SessionResult } from '../machine/session-command.ts';
 import type { NodeId } from '../raft/index.ts';
-import type { Driver } from './driver.ts';
 import type { Outcome, RefusedReason } from './operation.ts';
-import type { ReplicaOptions } from './replica-options.ts';
+import type { RaftAccess } from './raft-access.ts';
+import {
+  defaultMaxOpenRequests,
+  type ReplicaOptions,
+  type ReplicaParts,
+} from './replica-options.ts';
 import type { ForwardRequest } from './transport.ts';
 
-export interface ForwardedRequest {
+interface ForwardedRequest {
   readonly from: NodeId;
   /** The deduplication key, which is identical for all retries of a command. */
   readonly key: string;
@@ -24,6 +28,11 @@ export interface ForwardedRequest {
   deadlineMs: number;
 }
 
+type Hooks<Command, Query, Result> = Pick<
+  ReplicaParts<Command, Query, Result>,
+  'refusalOf' | 'onForwardedEnd'
+>;
+
 /** Caps the timeout that the sender of a forwarded request may specify, in milliseconds. */
 const maxForwardMs = 60_000;
 
@@ -31,18 +40,20 @@ const maxAttempts = 8;
 
 export class ForwardedRequests<Command, Query, Result> {
   readonly #options: ReplicaOptions<Command, Query, Result>;
-  readonly #driver: Driver<Command, Query, Result>;
-  readonly #pending = new TransientMap<ForwardedRequest, true>();
-  readonly #commands = new TransientMap<string, ForwardedRequest>();
+  readonly #raft: RaftAccess<Command, Query, Result>;
+  readonly #hooks: Hooks<Command, Query, Result>;
+  readonly #pending = new TransientMap<string, ForwardedRequest>();
   /** A lower bound on the deadlines of all pending forwarded requests. */
   #earliestDeadlineMs = Number.POSITIVE_INFINITY;
 
   constructor(
     options: ReplicaOptions<Command, Query, Result>,
-    driver: Driver<Command, Query, Result>,
+    raft: RaftAccess<Command, Query, Result>,
+    hooks: Hooks<Command, Query, Result>,
   ) {
     this.#options = options;
-    this.#driver = driver;
+    this.#raft = raft;
+    this.#hooks = hooks;
   }
 
   get size(): number {
@@ -54,40 +65,44 @@ export class ForwardedRequests<Command, Query, Result> {
     return this.#earliestDeadlineMs;
   }
 
-  /**
-   * Proposes a forwarded command to the local core, or merges it with a pending copy of the same command.
-   *
-   * @param isLeading whether this node is the leader; copies are merged only on a leader, because only a leader is sure
-   * to complete the pending one
-   * @param refusal why new commands are rejected, or null if they are not
-   */
-  receive(
-    message: ForwardRequest<SessionCommand<Command>>,
-    nowMs: number,
-    isLeading: boolean,
-    refusal: RefusedReason | null,
-  ): void {
-    const { from, id, attempt, command } = message;
-    const deadlineMs = deadlineOf(message, nowMs);
-    const key = keyOf(command);
-    const known = this.#commands.get(key);
-    if (known !== undefined && known.from === from && isLeading) {
+  /** Proposes a forwarded command to the local core, or merges it with a pending copy of the same command. */
+  receive(message: ForwardRequest<SessionCommand<Command>>): void {
+    const { from, id, attempt, command, timeoutMs } = message;
+    const key = keyOf(from, command);
+    const known = this.#pending.get(key);
+    // Only a leader is sure to complete the pending copy.
+    if (known !== undefined && this.#raft.view.role.kind === 'leader') {
       known.attempts.push({ id, attempt });
       if (known.attempts.length > maxAttempts) known.attempts.shift();
-      known.deadlineMs = Math.max(known.deadlineMs, deadlineMs);
+      this.extend(key, timeoutMs);
       return;
     }
     const bytes = this.#sizeOf(message);
+    const deadlineMs = this.#deadlineOf(timeoutMs);
     const request = { from, key, bytes, attempts: [{ id, attempt }], deadlineMs };
+    const refusal = known === undefined ? this.#refusalOf(message) : 'notLeader';
     if (refusal !== null) return this.#respond(request, { kind: 'refused', reason: refusal });
-    this.#pending.set(request, true);
-    if (known === undefined) this.#commands.set(key, request);
+    this.#pending.set(key, request);
     this.#earliestDeadlineMs = Math.min(this.#earliestDeadlineMs, deadlineMs);
-    this.#driver.propose(command, bytes, (outcome) => this.end(request, outcome));
+    this.#raft.propose(command, bytes, (outcome) => this.#end(request, outcome));
   }
 
-  protected find(key: string): ForwardedRequest | undefined {
-    return this.#commands.get(key);
+  #refusalOf(message: ForwardRequest<SessionCommand<Command>>): RefusedReason | null {
+    const { refusalOf } = this.#hooks;
+    if (refusalOf !== undefined) return refusalOf(message);
+    return this.size >= defaultMaxOpenRequests ? 'overloaded' : null;
+  }
+
+  /** Keeps a request pending for at least `timeoutMs` more. Returns false if none with this key is pending. */
+  extend(key: string, timeoutMs: number): boolean {
+    const known = this.#pending.get(key);
+    if (known === undefined) return false;
+    known.deadlineMs = Math.max(known.deadlineMs, this.#deadlineOf(timeoutMs));
+    return true;
+  }
+
+  #deadlineOf(timeoutMs: number): number {
+    return this.#options.clock.now() + Math.min(timeoutMs, maxForwardMs);
   }
 
   #sizeOf({ command, bytes }: ForwardRequest<SessionCommand<Command>>): number {
@@ -99,7 +114,7 @@ export class ForwardedRequests<Command, Query, Result> {
   expire(nowMs: number): void {
     if (nowMs < this.#earliestDeadlineMs) return;
     this.#earliestDeadlineMs = Number.POSITIVE_INFINITY;
-    for (const request of [...this.#pending.keys()]) {
+    for (const request of [...this.#pending.values()]) {
       if (request.deadlineMs <= nowMs) this.#abandon(request, 'timedOut');
       else this.#earliestDeadlineMs = Math.min(this.#earliestDeadlineMs, request.deadlineMs);
     }
@@ -107,21 +122,20 @@ export class ForwardedRequests<Command, Query, Result> {
 
   /** Ends all requests when the replica stops. */
   stop(): void {
-    for (const request of [...this.#pending.keys()]) this.#abandon(request, 'stopped');
+    for (const request of [...this.#pending.values()]) this.#abandon(request, 'stopped');
   }
 
   /** Ends a request that the core has not answered. It may still take effect. */
   #abandon(request: ForwardedRequest, reason: 'timedOut' | 'stopped'): void {
-    this.end(request, { kind: 'unknown', reason });
+    this.#end(request, { kind: 'unknown', reason });
   }
 
-  /** Sends a request's outcome to its node. Returns false if the request had already ended. */
-  protected end(request: ForwardedRequest, outcome: Outcome<SessionResult<Result>>): boolean {
-    if (!this.#pending.delete(request)) return false;
-    const { key } = request;
-    if (this.#commands.get(key) === request) this.#commands.delete(key);
+  /** Sends a request's outcome to its node, unless the request has already ended. */
+  #end(request: ForwardedRequest, outcome: Outcome<SessionResult<Result>>): void {
+    if (this.#pending.get(request.key) !== request) return;
+    this.#pending.delete(request.key);
     this.#respond(request, outcome);
-    return true;
+    this.#hooks.onForwardedEnd?.(request, outcome);
   }
 
   #respond({ from, attempts }: ForwardedRequest, outcome: Outcome<SessionResult<Result>>): void {
@@ -129,27 +143,20 @@ export class ForwardedRequests<Command, Query, Result> {
     const result = outcome.kind === 'done' ? outcome.result : null;
     if (result?.kind === 'applied' && isLargeResult?.(result.result)) return;
     for (const { id, attempt } of attempts) {
-      this.#driver.send({ kind: 'forwardResponse', from: localId, to: from, id, attempt, outcome });
+      this.#raft.send({ kind: 'forwardResponse', from: localId, to: from, id, attempt, outcome });
     }
   }
 }
 
-export function deadlineOf({ timeoutMs }: { readonly timeoutMs: number }, nowMs: number): number {
-  return nowMs + Math.min(timeoutMs, maxForwardMs);
-}
-
 /** Returns a command's deduplication key, which is identical for all of its retries. */
-function keyOf(command: SessionCommand<unknown>): string {
-  if (command.kind === 'command') return sequenceKeyOf(command);
-  return `${command.owner.life} of ${command.owner.node}`;
+function keyOf(from: NodeId, command: SessionCommand<unknown>): string {
+  if (command.kind === 'command') return sequenceKeyOf(from, command);
+  return `${command.owner.life} of ${from}`;
 }
 
-export function sequenceKeyOf({
-  session,
-  sequence,
-}: {
-  readonly session: number;
-  readonly sequence: number;
-}): string {
-  return `${session}/${sequence}`;
+export function sequenceKeyOf(
+  from: NodeId,
+  { session, sequence }: { readonly session: number; readonly sequence: number },
+): string {
+  return `${session}/${sequence} of ${from}`;
 }

@@ -4,6 +4,7 @@
  */
 
 export type { SessionCommand, SessionResult } from '../machine/session-command.ts';
+export type { WireFormat } from '../machine/session-wire.ts';
 export { asNodeId, membershipOf } from '../raft/index.ts';
 
 export { type Cancel, type Clock, realClock } from './clock.ts';
@@ -20,10 +21,9 @@ export {
   type PeerMessageKind,
   parsePeerMessage,
   peerMessageKinds,
-  type WireFormat,
 } from './parse-peer-message.ts';
 export type { Packet } from './relaying/packet.ts';
-export { type Addressed, RelayingTransport } from './relaying/relaying-transport.ts';
+export { Router } from './relaying/router.ts';
 export { Replica } from './replica.ts';
 export { defaultTickMs, type ReplicaMessage, type ReplicaOptions } from './replica-options.ts';
 export type {

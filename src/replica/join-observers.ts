@@ -21,6 +21,7 @@ const hooks: { readonly [H in Hook]-?: true } = {
   onSnapshotRestored: true,
   onApplied: true,
   onSnapshotTaken: true,
+  onSnapshotFailed: true,
   onForwarded: true,
   onHalted: true,
 };

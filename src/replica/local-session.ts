@@ -39,7 +39,6 @@ export class LocalSession<Command, Query, Result> {
     this.#isOpening = true;
     return {
       operation: null,
-      command: { kind: 'openSession', owner: this.#owner },
       bytes: 0,
       deadlineMs: Number.POSITIVE_INFINITY,
       latestMs: Number.POSITIVE_INFINITY,
@@ -71,7 +70,8 @@ export class LocalSession<Command, Query, Result> {
     const { operation, command } = request;
     const hasStaleSession = command?.kind === 'command' && command.session !== this.#id;
     if (hasStaleSession && definitelyHadNoEffect(request)) this.releaseSequence(request);
-    if (operation?.kind === 'command') request.command ??= this.#assignSequence(operation.command);
+    if (operation === null) return { kind: 'openSession', owner: this.#owner };
+    if (operation.kind === 'command') request.command ??= this.#assignSequence(operation.command);
     return request.command;
   }
 

@@ -55,6 +55,8 @@ export interface Observer {
   onApplied?(entries: number, durationMs: number): void;
   /** A snapshot is durable. `durationMs` counts from when the machine began to take it. */
   onSnapshotTaken?(bytes: number, durationMs: number): void;
+  /** @internal A snapshot was not saved. The log is not compacted until the next one is due. */
+  onSnapshotFailed?(error: Error): void;
   /** Another node has answered an operation that was forwarded to it. */
   onForwarded?(outcome: Outcome<unknown>): void;
   /**

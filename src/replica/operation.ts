@@ -15,7 +15,13 @@ export type Outcome<Result> =
    * The operation succeeded. For a command, `index` is where it took effect, or a later index if it
    * was tried several times. For a query, the result is the state at `index`.
    */
-  | { readonly kind: 'done'; readonly result: Result; readonly index: LogIndex }
+  | {
+      readonly kind: 'done';
+      readonly result: Result;
+      readonly index: LogIndex;
+      /** @internal With `timesRequests`: the microseconds until the commit or the read index, and in the machine. */
+      readonly stageUs?: readonly [replication: number, apply: number];
+    }
   /** The operation did not take effect and never will. */
   | { readonly kind: 'refused'; readonly reason: RefusedReason }
   /** The operation may have taken effect, or still may. */
@@ -32,7 +38,9 @@ export type RefusedReason =
   /** No leader answered the query in time. */
   | 'timedOut'
   /** The replica has stopped. */
-  | 'stopped';
+  | 'stopped'
+  /** The caller aborted a query, or a command before it began. */
+  | 'aborted';
 
 /** Why it is unknown whether an operation took effect. */
 export type UnknownReason =
@@ -47,7 +55,9 @@ export type UnknownReason =
    */
   | 'compacted'
   /** The command's session or cached result was evicted, because a session limit was exceeded. */
-  | 'forgotten';
+  | 'forgotten'
+  /** The caller aborted the wait for the command. */
+  | 'aborted';
 
 /** The outcome of a membership change or leadership transfer. */
 export type ControlOutcome =
@@ -74,4 +84,13 @@ export function outcomeOf(refusal: Refusal): Outcome<never> {
     default:
       throw new Error(`the Raft core rejected a client operation: ${refusal.kind}`);
   }
+}
+
+/** @internal The outcome of an operation that has succeeded. */
+export function done<Result>(
+  result: Result,
+  index: LogIndex,
+  stageUs: readonly [number, number] | undefined,
+): Outcome<Result> {
+  return stageUs ? { kind: 'done', result, index, stageUs } : { kind: 'done', result, index };
 }

@@ -1,6 +1,6 @@
 /** Parses messages between replicas, so that no malformed message reaches a replica. */
 
-import { isUint8Array } from '../common/realm.ts';
+import type { WireFormat } from '../machine/session-wire.ts';
 import { asLogIndex, asNodeId, type NodeId } from '../raft/index.ts';
 import {
   check,
@@ -10,21 +10,22 @@ import {
   type Fields,
   object,
 } from '../raft/parsing/fields.ts';
-import { parseOrThrow } from '../raft/parsing/parse-message.ts';
+import { type MessageFormat, parseOrThrow } from '../raft/parsing/parse-message.ts';
 import type { Outcome } from './operation.ts';
 import type { ForwardQuestion, ForwardRequest, ForwardResponse, PeerMessage } from './transport.ts';
 
-/** Parses the state machine's values from the wire. Throws when a value is not valid. */
-export interface WireFormat<Command, Result> {
-  /** Parses a log entry's command. Replicas use session commands: see `parseSessionCommand`. */
-  parseCommand(value: unknown): Command;
-  /** Parses a forwarded command's result. Replicas use session results: see `parseSessionResult`. */
-  parseResult(value: unknown): Result;
+/** Parses the parts of a message that depend on the state machine or the encoding. */
+export type PeerFormat<Command, Result> = WireFormat<Command, Result> & MessageFormat<Command>;
+
+/** The format for messages that `jsonFieldsOf` has written. */
+export function jsonPeerFormat<Command, Result>(
+  format: WireFormat<Command, Result>,
+): PeerFormat<Command, Result> {
+  return { ...format, parseSnapshotData };
 }
 
 function parseSnapshotData(value: unknown): Uint8Array {
-  if (isUint8Array(value)) return value;
-  check(typeof value === 'string', 'snapshot data must be bytes or a base64 string');
+  check(typeof value === 'string', 'snapshot data must be a base64 string');
   const data = Buffer.from(value, 'base64');
   check(data.toString('base64') === value, 'snapshot data is not valid base64');
   return data;
@@ -58,48 +59,48 @@ const kinds: { readonly [K in PeerMessageKind]: true } = {
 /** Every kind of message between replicas. */
 export const peerMessageKinds = Object.keys(kinds) as readonly PeerMessageKind[];
 
+const kindsByType: ReadonlyMap<string, PeerMessageKind> = new Map(
+  peerMessageKinds.map((kind) => [kind, kind]),
+);
+
 /**
  * Parses the fields that `jsonFieldsOf` wrote, and checks each one.
  *
- * @param fields the message without its kind and envelope, as parsed from JSON
+ * @param fields the message without its sender and receiver, as parsed from JSON or CBOR
  * @throws Error if the message is malformed
  */
 export function parsePeerMessage<Command, Result>(
-  kind: PeerMessageKind,
-  from: string,
-  to: string,
-  fields: Fields,
-  format: WireFormat<Command, Result>,
+  sender: string,
+  receiver: string,
+  fields: Fields & { readonly type: string },
+  format: PeerFormat<Command, Result>,
 ): PeerMessage<Command, Result> {
-  const envelope = { from: asNodeId(from), to: asNodeId(to) };
+  const kind = kindsByType.get(fields.type);
+  if (kind === undefined)
+    throw new FieldFault(`unknown message type ${describeValue(fields.type)}`);
+  const from = asNodeId(sender);
+  const to = asNodeId(receiver);
   switch (kind) {
     case 'forwardRequest':
-      return parseForwardRequest(envelope, fields, format);
+      return parseForwardRequest(from, to, fields, format);
     case 'forwardQuestion':
-      return parseForwardQuestion(envelope, fields);
+      return parseForwardQuestion(from, to, fields);
     case 'forwardResponse':
-      return parseForwardResponse(envelope, fields, format);
+      return parseForwardResponse(from, to, fields, format);
     default:
-      return parseOrThrow(kind, envelope.from, envelope.to, fields, {
-        parseCommand: (command) => format.parseCommand(command),
-        parseSnapshotData,
-      });
+      return parseOrThrow(kind, from, to, fields, format);
   }
 }
 
-interface Envelope {
-  readonly from: NodeId;
-  readonly to: NodeId;
-}
-
 function parseForwardRequest<Command>(
-  { from, to }: Envelope,
+  from: NodeId,
+  to: NodeId,
   fields: Fields,
   format: WireFormat<Command, unknown>,
 ): ForwardRequest<Command> {
   const kind = 'forwardRequest';
-  const id = count(fields, 'id');
-  const attempt = count(fields, 'attempt');
+  const id = count(fields['id'], 'id');
+  const attempt = count(fields['attempt'], 'attempt');
   const command = format.parseCommand(fields['command']);
   const timeoutMs = parseTimeout(fields);
   if (fields['bytes'] === undefined) return { kind, from, to, id, attempt, command, timeoutMs };
@@ -110,20 +111,20 @@ function parseForwardRequest<Command>(
 const maxCommandBytes = 2 ** 32;
 
 function parseCommandBytes(fields: Fields): number {
-  const bytes = count(fields, 'bytes');
+  const bytes = count(fields['bytes'], 'bytes');
   check(bytes <= maxCommandBytes, 'the bytes field exceeds the maximum command size');
   return bytes;
 }
 
-function parseForwardQuestion({ from, to }: Envelope, fields: Fields): ForwardQuestion {
+function parseForwardQuestion(from: NodeId, to: NodeId, fields: Fields): ForwardQuestion {
   return {
     kind: 'forwardQuestion',
     from,
     to,
-    id: count(fields, 'id'),
-    attempt: count(fields, 'attempt'),
-    session: count(fields, 'session'),
-    sequence: count(fields, 'sequence'),
+    id: count(fields['id'], 'id'),
+    attempt: count(fields['attempt'], 'attempt'),
+    session: count(fields['session'], 'session'),
+    sequence: count(fields['sequence'], 'sequence'),
     timeoutMs: parseTimeout(fields),
   };
 }
@@ -135,7 +136,8 @@ function parseTimeout({ timeoutMs }: Fields): number {
 }
 
 function parseForwardResponse<Result>(
-  { from, to }: Envelope,
+  from: NodeId,
+  to: NodeId,
   fields: Fields,
   format: WireFormat<unknown, Result>,
 ): ForwardResponse<Result> {
@@ -143,8 +145,8 @@ function parseForwardResponse<Result>(
     kind: 'forwardResponse',
     from,
     to,
-    id: count(fields, 'id'),
-    attempt: count(fields, 'attempt'),
+    id: count(fields['id'], 'id'),
+    attempt: count(fields['attempt'], 'attempt'),
     outcome: parseOutcome(object(fields['outcome'], 'outcome'), format),
   };
 }
@@ -155,8 +157,12 @@ function parseOutcome<Result>(
 ): Outcome<Result> {
   switch (fields['kind']) {
     case 'done': {
-      const index = asLogIndex(count(fields, 'index'));
-      return { kind: 'done', result: format.parseResult(fields['result']), index };
+      const index = asLogIndex(count(fields['index'], 'index'));
+      const result = format.parseResult(fields['result']);
+      const stages = fields['stageUs'];
+      if (!Array.isArray(stages)) return { kind: 'done', result, index };
+      const stageUs = [count(stages[0], 'stageUs'), count(stages[1], 'stageUs')] as const;
+      return { kind: 'done', result, index, stageUs };
     }
     case 'refused':
       return { kind: 'refused', reason: oneOf(refusedReasons, fields['reason']) };

@@ -1,10 +1,13 @@
 import type { StateMachine } from '../machine/machine.ts';
 import type { SessionCommand, SessionResult } from '../machine/session-command.ts';
 import type { LogStore } from '../persistence/log-store.ts';
-import type { Membership, NodeId, ReadConsistency, Settings } from '../raft/index.ts';
+import type { Membership, NodeId, RaftView, ReadConsistency, Settings } from '../raft/index.ts';
+import type { Applier, OnResult } from './applier.ts';
 import type { Clock } from './clock.ts';
 import type { Observer } from './observer.ts';
-import type { PeerMessage, Transport } from './transport.ts';
+import type { Outcome, RefusedReason } from './operation.ts';
+import type { SendPolicy } from './send-policy.ts';
+import type { ForwardRequest, PeerMessage, Transport } from './transport.ts';
 
 /** A message between replicas, whose commands and results are wrapped with client session information. */
 export type ReplicaMessage<Command, Result> = PeerMessage<
@@ -12,7 +15,7 @@ export type ReplicaMessage<Command, Result> = PeerMessage<
   SessionResult<Result>
 >;
 
-/** The options of `Replica.start`. */
+/** The options of a `Replica`. */
 export interface ReplicaOptions<Command, Query, Result> {
   /** This node's id. */
   readonly id: NodeId;
@@ -38,7 +41,7 @@ export interface ReplicaOptions<Command, Query, Result> {
    * from its own state machine, once it has applied the command. Default: no result is too large.
    */
   readonly isLargeResult?: (result: Result) => boolean;
-  /** Stores the term, vote, log and snapshots. `Replica.start` loads it. */
+  /** Stores the term, vote, log and snapshots. `loadCore` loads it. */
   readonly store: LogStore<SessionCommand<Command>>;
   /** Sends messages to other nodes. Pass messages from them to `Replica.receive`. */
   readonly transport: Transport<SessionCommand<Command>, SessionResult<Result>>;
@@ -51,8 +54,35 @@ export interface ReplicaOptions<Command, Query, Result> {
    * Settings.leaseReads.
    */
   readonly readConsistency?: ReadConsistency;
-  /** The maximum number of pending operations. Further ones are rejected. Default: 10,000. */
-  readonly maxOpenRequests?: number;
+  /**
+   * Called at the end of a turn, before the core is drained, and after a stop. A product that batches its clients'
+   * requests submits them here. It must open a turn when it starts a batch.
+   */
+  readonly submitWaiting?: () => void;
+  /** Whether outcomes say how long replication and the state machine took. Default: false. */
+  readonly timesRequests?: boolean;
+}
+
+/** The parts and hooks with which a product extends a replica. */
+export interface ReplicaParts<Command, Query, Result> {
+  /** Default: a `DirectApplier`. */
+  readonly applier?: Applier<SessionCommand<Command>, Query, SessionResult<Result>>;
+  /** Default: `plainSendPolicy`. */
+  readonly sendPolicy?: SendPolicy<Command, Query, Result>;
+  /** Returns the command to propose instead, or null to reject this attempt. */
+  readonly beforeAppend?: (command: SessionCommand<Command>) => SessionCommand<Command> | null;
+  /** While this returns true, the core gets no ticks. */
+  readonly isHeld?: ((core: RaftView) => boolean) | undefined;
+  /** Why a forwarded command must be rejected, or null. Default: `overloaded` at `defaultMaxOpenRequests`. */
+  readonly refusalOf?: (request: ForwardRequest<SessionCommand<Command>>) => RefusedReason | null;
+  /** Called when a forwarded command that was proposed has been answered. */
+  readonly onForwardedEnd?: (
+    request: { readonly from: NodeId; readonly key: string; readonly bytes: number },
+    outcome: Outcome<unknown>,
+  ) => void;
+  /** Called with the result of each command that this node applies, before its client is answered. */
+  readonly onResult?: OnResult<SessionCommand<Command>, SessionResult<Result>>;
+  readonly onStopped?: () => void;
 }
 
 /** The default length of a tick, in milliseconds. */

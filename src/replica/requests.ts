@@ -31,9 +31,11 @@ export interface Request<Command, Query, Result> {
   readonly bytes: number;
   /** The deadline, on the replica's clock. */
   readonly deadlineMs: number;
-  /** The latest time to which the deadline may be extended while large messages are transferring slowly. */
+  /** The latest time to which the `SendPolicy` may extend the deadline. */
   readonly latestMs: number;
   readonly settle: (outcome: Outcome<Result>) => void;
+  /** Called whenever the request is sent to a leader, for metrics. */
+  readonly onAttempt?: ((isForwarded: boolean) => void) | undefined;
   /** The command with its session ID and sequence number. Null until a client's command is first sent. */
   command: SessionCommand<Command> | null;
   /** The submissions of this request to a leader that are still unanswered, oldest first. */
@@ -49,7 +51,7 @@ export interface Request<Command, Query, Result> {
 
 export type NewRequest<Command, Query, Result> = Pick<
   Request<Command, Query, Result>,
-  'operation' | 'command' | 'bytes' | 'deadlineMs' | 'latestMs' | 'settle'
+  'operation' | 'bytes' | 'deadlineMs' | 'latestMs' | 'settle' | 'onAttempt'
 >;
 
 /** The maximum number of unanswered attempts tracked per request. Older ones are treated as possibly applied. */
@@ -76,22 +78,17 @@ export class Requests<Command, Query, Result> {
     return this.#earliestDeadlineMs;
   }
 
-  open({
-    operation,
-    command,
-    bytes,
-    deadlineMs,
-    latestMs,
-    settle,
-  }: NewRequest<Command, Query, Result>): Request<Command, Query, Result> {
+  open(added: NewRequest<Command, Query, Result>): Request<Command, Query, Result> {
+    const { operation, bytes, deadlineMs, latestMs, settle, onAttempt } = added;
     const request: Request<Command, Query, Result> = {
       id: this.#nextId++,
       operation,
-      command,
+      command: null,
       bytes,
       deadlineMs,
       latestMs,
       settle,
+      onAttempt,
       attempts: [],
       hasUnknownAttempt: false,
       retryAtMs: 0,
@@ -124,11 +121,15 @@ export class Requests<Command, Query, Result> {
     return [...this.#pending.values()];
   }
 
-  /** Times out the requests whose deadline has passed. Deadlines may be extended up to `slowUntilMs`. */
-  expire(nowMs: number, slowUntilMs: number): void {
+  /**
+   * Times out the requests whose deadline has passed.
+   *
+   * @param extendedMs returns the time to which a request's deadline is extended, if its `latestMs` allows
+   */
+  expire(nowMs: number, extendedMs: (request: Request<Command, Query, Result>) => number): void {
     this.#earliestDeadlineMs = Number.POSITIVE_INFINITY;
     for (const request of this.all) {
-      const endMs = effectiveDeadline(request, slowUntilMs);
+      const endMs = effectiveDeadline(request, extendedMs(request));
       if (endMs <= nowMs) this.settle(request, outcomeAtDeadline(request));
       else this.#earliestDeadlineMs = Math.min(this.#earliestDeadlineMs, endMs);
     }
@@ -149,12 +150,12 @@ export class Requests<Command, Query, Result> {
 
 type AnyRequest = Request<unknown, unknown, never>;
 
-/** The time at which a request times out: its deadline, extended to `slowUntilMs` but never beyond `latestMs`. */
+/** The time at which a request times out: its deadline, extended to `extendedMs` but never beyond `latestMs`. */
 export function effectiveDeadline(
   { deadlineMs, latestMs }: Pick<AnyRequest, 'deadlineMs' | 'latestMs'>,
-  slowUntilMs: number,
+  extendedMs: number,
 ): number {
-  return Math.min(latestMs, Math.max(deadlineMs, slowUntilMs));
+  return Math.min(latestMs, Math.max(deadlineMs, extendedMs));
 }
 
 export function definitelyHadNoEffect({
@@ -195,7 +196,8 @@ export function beginAttempt(request: AnyRequest, attempt: Attempt): void {
 /** Removes an answered attempt from the request's pending attempts. Returns false if it was not pending. */
 export function endAttempt({ attempts }: AnyRequest, { to, number }: Attempt): boolean {
   const at = attempts.findIndex((attempt) => attempt.to === to && attempt.number === number);
-  if (at !== -1) attempts.splice(at, 1);
+  if (at === 0) attempts.shift();
+  else if (at !== -1) attempts.splice(at, 1);
   return at !== -1;
 }
 

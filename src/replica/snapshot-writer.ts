@@ -107,6 +107,7 @@ export class SnapshotWriter {
 
   #finish({ startMs, done }: SnapshotTask, bytes: number, failure: Error | null): void {
     if (failure === null) this.#observer.onSnapshotTaken?.(bytes, this.#clock.now() - startMs);
+    else this.#observer.onSnapshotFailed?.(failure);
     done(failure);
   }
 

@@ -85,6 +85,8 @@ export interface LinkMeasures {
 export interface Transport<Command, Result> {
   /** Sends a message to `message.to` on a best-effort basis. It must not throw. */
   send(message: PeerMessage<Command, Result>): void;
+  /** Called at the end of each turn. A transport may hold messages until then, to send them together. */
+  flush?(): void;
   /**
    * Returns false if a node is known to be unreachable or silent. Client requests are then not sent to it, because
    * their outcome could remain unknown. Default: true.

@@ -2,7 +2,7 @@
  * Measures how a busy host program affects its embedded member. Three processes each host a member, in a thread as
  * `startStore` does, or on their own event loop for comparison. A client in this process writes sequentially.
  *
- * `node dist/test/benchmarks/busy-host.js [SECONDS]`
+ * `node test/benchmarks/busy-host.ts [SECONDS]`
  */
 
 import { fork } from 'node:child_process';

@@ -186,7 +186,7 @@ function countVerdicts(checked: readonly HistoryResult[], verdict: Verdict): num
 }
 
 function runInChild(task: Task): Promise<TaskResult> {
-  const child = fork(fileURLToPath(new URL('checker-child.js', import.meta.url)));
+  const child = fork(fileURLToPath(new URL('checker-child.ts', import.meta.url)));
   child.send(task);
   return firstMessageOf(child, task.by);
 }

@@ -19,7 +19,7 @@ to three arrays. Rates are per second of CPU time, and medians of ${rounds}. All
 all nodes.`;
 
 function run<Result>(what: string, window: number): Promise<Result> {
-  const file = fileURLToPath(new URL('./core-child.js', import.meta.url));
+  const file = fileURLToPath(new URL('./core-child.ts', import.meta.url));
   return firstMessageOf(fork(file, [what, String(window)]), what);
 }
 

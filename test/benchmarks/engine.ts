@@ -17,7 +17,7 @@ const entryBytes = 100;
 const cacheMebibytes = 64;
 
 function runInChild<Result>(kind: string, directory: string, count: number): Promise<Result> {
-  const path = fileURLToPath(new URL('engine-child.js', import.meta.url));
+  const path = fileURLToPath(new URL('engine-child.ts', import.meta.url));
   // The cache scales with the number of keys, to keep the hit rate constant.
   const cache = (cacheMebibytes * count) / keys;
   const args = [kind, directory, String(count), String(cache)];

@@ -79,27 +79,23 @@ function loadsOf({ maelstromSeconds, closedLoopSeconds: seconds }: Settings): re
       readme: {
         perSecond: 'operations per second without Maelstrom, 3 nodes and 100 clients',
         endMebibytes: 'memory per node after that load, MiB',
-        startupMs: 'startup time of 3 nodes, ms',
       },
     },
     {
       ...maelstrom('few clients', '--node-count 3 --rate 2000 --concurrency 2n'),
       rows: ['operations', 'p99Ms'],
-      readme: {
-        operations: `Maelstrom, 3 nodes and 6 clients: operations in ${maelstromSeconds} s`,
-      },
+      readme: {},
     },
     {
       ...maelstrom('fixed rate', '--node-count 5 --rate 100 --concurrency 4n'),
       rows: ['medianMs', 'messagesPerOperation'],
-      readme: { medianMs: 'Maelstrom, 5 nodes at 100 requests/s: median latency, ms' },
+      readme: {},
     },
     {
       ...maelstrom('saturation', '--node-count 5 --rate 2000 --concurrency 10n'),
       rows: ['operations', 'medianMs', 'p99Ms', 'messagesPerOperation'],
       readme: {
         operations: `Maelstrom, 5 nodes and 50 clients: operations in ${maelstromSeconds} s`,
-        p99Ms: 'the same: p99 latency, ms',
         messagesPerOperation: 'the same: messages per operation',
       },
     },
@@ -107,9 +103,10 @@ function loadsOf({ maelstromSeconds, closedLoopSeconds: seconds }: Settings): re
       ({ nodeCount, seed }): Load => ({
         name: `partitions, ${nodeCount} nodes`,
         rows: ['answeredPercent', 'outageMs'],
-        readme: {
-          outageMs: `partitions of ${nodeCount} nodes, including a ring: longest outage, ms`,
-        },
+        readme:
+          nodeCount === 3
+            ? { outageMs: 'partitions of 3 nodes, including a ring: longest outage, ms' }
+            : {},
         run: (bin) => runPartitions(bin, nodeCount, seed),
       }),
     ),
@@ -191,7 +188,6 @@ ${table(rows)}
 
 - **Closed loop.** Three nodes run without Maelstrom, for ${settings.closedLoopSeconds} s after a warm-up of ${warmUpSeconds} s. Each client sends its next read, write or
   cas as soon as it has a reply. Startup ends when all nodes have answered \`init\`. Memory is the median node's RSS.
-  V8 has not finished optimizing by then: with 10 clients, the node is a third faster after 20 s.
 - **Maelstrom** runs the loads that have flags, for ${settings.maelstromSeconds} s each, including V8's warm-up. Every run must be valid. Messages are those
   between servers. At saturation, Maelstrom itself uses most of the CPU time: on two cores, it carries 4,000 to 5,000 messages per second.
 - **Partitions.** The test harness sends ${partitionRate} requests per second for ${partitionSeconds} s. Both programs get the same partitions: each of Jepsen's

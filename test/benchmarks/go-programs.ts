@@ -1,7 +1,4 @@
-/**
- * Builds etcd and the Go programs in test/benchmarks with optimizations, by default from the Go modules of
- * test/support/etcd. The first build of etcd takes minutes.
- */
+/** Builds etcd and the Go programs in test/benchmarks with optimizations. The first build of etcd takes minutes. */
 
 import { execFileSync } from 'node:child_process';
 import { readdirSync } from 'node:fs';
@@ -9,7 +6,7 @@ import { join } from 'node:path';
 import { repositoryFile } from '../support/process.ts';
 
 /** Builds a Go program, and returns the path of its executable. */
-function build(name: string, sources: readonly string[], module = 'test/support/etcd'): string {
+function build(name: string, sources: readonly string[], module: string): string {
   const file = repositoryFile(`.tools/bench/${name}`);
   try {
     execFileSync('go', ['build', '-buildvcs=false', '-trimpath', '-o', file, ...sources], {
@@ -24,15 +21,17 @@ function build(name: string, sources: readonly string[], module = 'test/support/
   return file;
 }
 
-function buildFolder(name: string): string {
-  const folder = repositoryFile(`test/benchmarks/${name}`);
+/** The latest release of etcd. The conformance tests use the release whose API the store implements. */
+const etcdModule = 'test/benchmarks/etcd';
+
+export const buildEtcdutl = (): string =>
+  build('etcdutl', ['go.etcd.io/etcd/etcdutl/v3'], etcdModule);
+
+export function buildLoad(): string {
+  const folder = repositoryFile('test/benchmarks/load');
   const sources = readdirSync(folder).map((file) => join(folder, file));
-  return build(name, sources);
+  return build('load', sources, 'test/support/etcd');
 }
-
-export const buildEtcdutl = (): string => build('etcdutl', ['go.etcd.io/etcd/etcdutl/v3']);
-
-export const buildLoad = (): string => buildFolder('load');
 
 /** A program on another Raft library, with the versions of that library and of Go. */
 interface Peer {
@@ -41,7 +40,9 @@ interface Peer {
   readonly goVersion: string;
 }
 
-function describePeer(bin: string, library: string): Peer {
+/** Each peer is a Go module of its own, so that its library's version does not depend on etcd's. */
+function buildPeer(name: string, library: string): Peer {
+  const bin = build(name, ['.'], `test/benchmarks/${name}`);
   const buildInfo = `${execFileSync('go', ['version', '-m', bin])}`;
   const [, goVersion, raftVersion] =
     new RegExp(`: go(\\S+).*${library}\\sv(\\S+)`, 's').exec(buildInfo) ?? [];
@@ -49,13 +50,10 @@ function describePeer(bin: string, library: string): Peer {
   throw new Error(`cannot find the versions of Go and ${library} in: ${buildInfo}`);
 }
 
-export const buildEtcdRaftNode = (): Peer =>
-  describePeer(buildFolder('etcd-raft-node'), 'go.etcd.io/raft/v3');
+export const buildEtcdRaftNode = (): Peer => buildPeer('etcd-raft-node', 'go.etcd.io/raft/v3');
 
-export function buildHashicorpCounter(): Peer {
-  const bin = build('hashicorp-counter', ['.'], 'test/benchmarks/hashicorp-counter');
-  return describePeer(bin, 'github.com/hashicorp/raft');
-}
+export const buildHashicorpCounter = (): Peer =>
+  buildPeer('hashicorp-counter', 'github.com/hashicorp/raft');
 
 export interface Program {
   readonly name: string;
@@ -64,7 +62,7 @@ export interface Program {
 
 /** @throws Error if `ETCD` is not the path of an etcd executable */
 export function findEtcd(): Program {
-  const file = process.env['ETCD'] || build('etcd', ['go.etcd.io/etcd/server/v3']);
+  const file = process.env['ETCD'] || build('etcd', ['go.etcd.io/etcd/server/v3'], etcdModule);
   const version = /etcd Version: (\S+)/.exec(`${execFileSync(file, ['--version'])}`)?.[1];
   if (version !== undefined) return { name: `etcd ${version}`, command: [file] };
   throw new Error(`ETCD must be the path of etcd, but ${file} --version printed no etcd version`);

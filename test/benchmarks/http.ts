@@ -34,7 +34,7 @@ export const http: Benchmark = {
   title: 'A metrics server under abuse',
   async measure(print) {
     const phases = new Map<Phase, Measurement>();
-    const bystander = fork(fileURLToPath(new URL('http-bystander.js', import.meta.url)));
+    const bystander = fork(fileURLToPath(new URL('http-bystander.ts', import.meta.url)));
     const elsewhere = await firstMessageOf<readonly number[]>(bystander, 'the bystander');
     const live = await LiveCluster.start({
       nodeCount,
@@ -114,7 +114,7 @@ function cpuUtilization({ nodesCpuMs, elapsedMs }: Measurement): number {
 
 /** @returns a function that stops the abusive client, and resolves to its request count */
 function startAbuser(abuse: Abuse, ports: readonly number[]): () => Promise<number> {
-  const program = fileURLToPath(new URL('http-abuse.js', import.meta.url));
+  const program = fileURLToPath(new URL('http-abuse.ts', import.meta.url));
   const child = fork(program, [abuse, ...ports.map(String)], { stdio: 'inherit' });
   const count = firstMessageOf<number>(child, 'the abuser');
   return () => {

@@ -5,7 +5,7 @@
 
 import type { Envelope, NetworkEvent } from '../../src/lab/model/network/maelstrom-network.ts';
 import type { Body } from '../../src/maelstrom/message.ts';
-import { parsePackets } from '../../src/maelstrom/transport/peer-packets.ts';
+import { partsOf } from '../../src/maelstrom/transport/envelope.ts';
 import { LiveCluster } from '../maelstrom/live-cluster.ts';
 import { type Benchmark, formatNumber, median, summaryTable, table } from './benchmark.ts';
 
@@ -184,9 +184,7 @@ async function countMessages(nodeCount: number, rate: number): Promise<MessageCo
 
 function partTypes(body: Body): string[] {
   if (body.type !== 'bundle') return [];
-  return parsePackets(body).map((packet) =>
-    packet.kind === 'direct' ? packet.payload.type : packet.kind,
-  );
+  return partsOf(body).map((part) => (part as Body).type);
 }
 
 function describeCounts(counts: readonly MessageCounts[], print: (line: string) => void): string {

@@ -90,7 +90,7 @@ export const library: Benchmark = {
   async measure(print) {
     const rounds = Math.ceil(setting('ROUNDS', 3));
     const peer = buildHashicorpCounter();
-    const child = fileURLToPath(new URL('counter-child.js', import.meta.url));
+    const child = fileURLToPath(new URL('counter-child.ts', import.meta.url));
     const commands = { own: [process.execPath, child], peer: [peer.bin] };
     const runs = await alternate(rounds, async (side, round) => {
       const results = await CounterCluster.use(commands[side], false, runShared);

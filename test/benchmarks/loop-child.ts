@@ -5,7 +5,8 @@
  */
 
 import type { Body } from '../../src/maelstrom/message.ts';
-import { MaelstromNode, type Reply } from '../../src/maelstrom/node.ts';
+import { MaelstromNode } from '../../src/maelstrom/node.ts';
+import type { Reply } from '../../src/maelstrom/node-options.ts';
 
 /** Returns a canned lin-kv reply. */
 function cannedReply({ type }: Body): Reply {

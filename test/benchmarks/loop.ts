@@ -31,7 +31,7 @@ class LoopProcess {
   #onOutput: (chunk: Buffer) => void = () => {};
 
   constructor(loop: Loop) {
-    const script = fileURLToPath(new URL('loop-child.js', import.meta.url));
+    const script = fileURLToPath(new URL('loop-child.ts', import.meta.url));
     this.#child = spawn(process.execPath, [script, loop], { stdio: ['pipe', 'pipe', 'inherit'] });
     this.#child.stdout.on('data', (chunk: Buffer) => this.#onOutput(chunk));
     this.#child.on('exit', (status) => {

@@ -29,7 +29,7 @@ interface Measurement {
 
 async function measureCluster(nodeCount: number, mix: Mix): Promise<Measurement> {
   const linKv = { nodeCount, bin: repositoryFile('bin/lin-kv'), args: ['--in-memory'] };
-  const bareLoop = fileURLToPath(new URL('loop-child.js', import.meta.url));
+  const bareLoop = fileURLToPath(new URL('loop-child.ts', import.meta.url));
   const noOpNodes = { nodeCount, bin: process.execPath, args: [bareLoop, 'bare'] };
   const concurrency = clientsPerNode * nodeCount;
   const load = { mix, rate: Number.POSITIVE_INFINITY, concurrency };

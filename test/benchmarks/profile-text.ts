@@ -64,7 +64,7 @@ function sum(values: Iterable<number>): number {
 function pathOf({ url }: Frame): string | null {
   if (url === '') return null;
   if (url.startsWith('node:')) return url;
-  return url.replace(/^.*\/dist\//, '').replace(/\.js$/, '.ts');
+  return url.replace(/^.*\/(?=(src|test|dist)\/)/, '');
 }
 
 /** The frame's area: a source folder such as src/raft, Node.js itself, or a kind of native code. */

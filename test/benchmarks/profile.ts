@@ -47,7 +47,7 @@ async function profileScript(script: string, args: readonly string[]): Promise<v
 
 async function profileNodes(): Promise<void> {
   const nodeCount = Number(values.nodes);
-  const profiler = fileURLToPath(new URL('profiler.js', import.meta.url));
+  const profiler = fileURLToPath(new URL('profiler.ts', import.meta.url));
   const cluster = new DrivenCluster({
     nodeCount,
     bin: process.execPath,

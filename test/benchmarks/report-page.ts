@@ -1,7 +1,7 @@
 /**
  * Measures the report of a large run: the time to write it, open it in Chromium, redraw it, and show a tooltip.
  *
- *     node dist/test/benchmarks/report-page.js [OPERATIONS]
+ *     node test/benchmarks/report-page.ts [OPERATIONS]
  */
 
 import { mkdtempSync, statSync, writeFileSync } from 'node:fs';

@@ -17,7 +17,7 @@ export const rpc: Benchmark = {
   title: 'gRPC calls',
   async measure(print) {
     const children = kinds.map((kind) =>
-      fork(fileURLToPath(new URL('rpc-child.js', import.meta.url)), [kind]),
+      fork(fileURLToPath(new URL('rpc-child.ts', import.meta.url)), [kind]),
     );
     const perSecond: Record<(typeof kinds)[number], number[]> = {
       'src/store/rpc': [],

@@ -30,7 +30,7 @@ const programs: readonly Program[] = [
   {
     name: 'answers at once',
     bin: process.execPath,
-    args: [fileURLToPath(new URL('loop-child.js', import.meta.url)), 'bare'],
+    args: [fileURLToPath(new URL('loop-child.ts', import.meta.url)), 'bare'],
     isLinearizable: false,
   },
 ];

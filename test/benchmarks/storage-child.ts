@@ -2,6 +2,7 @@
 
 import { readdirSync, statSync } from 'node:fs';
 import { join } from 'node:path';
+import { ClusterReplica } from '../../src/cluster/replica/cluster-replica.ts';
 import type { StateMachine } from '../../src/machine/machine.ts';
 import type { SessionCommand } from '../../src/machine/session-command.ts';
 import { parseSessionCommand } from '../../src/machine/session-wire.ts';
@@ -9,7 +10,7 @@ import { SessionMachine } from '../../src/machine/sessions.ts';
 import { nodeDisk } from '../../src/persistence/disk/node-disk.ts';
 import { FileStore } from '../../src/persistence/file-store.ts';
 import { asNodeId, defaultSettings, membershipOf } from '../../src/raft/index.ts';
-import { Replica, realClock } from '../../src/replica/index.ts';
+import { realClock } from '../../src/replica/index.ts';
 
 export interface HistoryResults {
   readonly historyBytes: number;
@@ -50,7 +51,7 @@ class LastThousand implements StateMachine<string, null, number, Uint8Array> {
 }
 
 interface Node {
-  readonly replica: Replica<string, null, number>;
+  readonly replica: ClusterReplica<string, null, number>;
   readonly store: FileStore<SessionCommand<string>>;
 }
 
@@ -64,7 +65,7 @@ async function start(path: string): Promise<Node> {
       decode: (bytes) => parseSessionCommand(JSON.parse(Buffer.from(bytes).toString()), String),
     },
   });
-  const replica = await Replica.start<string, null, number>({
+  const replica = await ClusterReplica.start<string, null, number>({
     id,
     membership: membershipOf([id]),
     seed: 1,
@@ -90,7 +91,7 @@ async function stop({ replica, store }: Node): Promise<void> {
 
 /** Submits commands from concurrent closed-loop clients. */
 async function submitAll(
-  replica: Replica<string, null, number>,
+  replica: ClusterReplica<string, null, number>,
   count: number,
   command: string,
 ): Promise<void> {

@@ -170,7 +170,7 @@ function show(value: number): string {
 
 /** Runs a measurement in a child process, to isolate its memory use. */
 function runInChild<Result>(part: string): Promise<Result> {
-  const file = fileURLToPath(new URL('storage-child.js', import.meta.url));
+  const file = fileURLToPath(new URL('storage-child.ts', import.meta.url));
   return firstMessageOf(fork(file, [part, mkdtempSync(join(directory, `${part}-`))]), part);
 }
 

@@ -1,5 +1,6 @@
 /** Runs a command in this process, because starting processes would take most of the time. */
 
+import assert from 'node:assert/strict';
 import { exitStatus, UsageError } from '../../src/cli/exit-status.ts';
 
 /** Like `runInProcess`, but returns the result in the form of a finished process. */
@@ -15,7 +16,7 @@ export function runLikeProcess(...run: Parameters<typeof runInProcess>): {
 
 /** Returns the command's output, or the message of its error. */
 export function runInProcess(
-  command: (args: readonly string[]) => number,
+  command: (args: readonly string[]) => number | Promise<number>,
   ...args: readonly string[]
 ): { readonly status: number; readonly output: string } {
   const { write } = process.stdout;
@@ -26,6 +27,7 @@ export function runInProcess(
   };
   try {
     const status = command(args);
+    assert.ok(typeof status === 'number', 'an asynchronous command needs a process of its own');
     return { status, output };
   } catch (error) {
     if (!(error instanceof UsageError)) throw error;

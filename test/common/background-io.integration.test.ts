@@ -14,7 +14,7 @@ after(() => rmSync(root, { recursive: true }));
 /** Runs a script in its own mount, PID and network namespaces. `"$@"` runs the program. */
 function isolated(script: string, program = '') {
   const cwd = mkdtempSync(join(root, 'run-'));
-  const command = [process.execPath, repositoryFile(`dist/test/common/${program}.js`), cwd];
+  const command = [process.execPath, repositoryFile(`test/common/${program}.ts`), cwd];
   const shell = ['bash', '-ec', `ip link set lo up; ${script}`, 'bash', ...command];
   return spawnSync('unshare', ['--net', '--pid', '--fork', '--mount-proc', ...shell], {
     cwd,

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { run } from '../support/process.ts';
 
-const reader = new URL('../../src/store/rpc/protobuf/reader.js', import.meta.url);
+const reader = new URL('../../src/store/rpc/protobuf/reader.ts', import.meta.url);
 
 test('compiled code for a short-lived object survives a forced garbage collection', async () => {
   const script = `

@@ -56,7 +56,6 @@ test('option validation ignores properties that resemble no known option', () =>
     { seeds: ['10.0.0.1'] }, // resembles `seed`, but has a different type
     { server: {} },
     { timeoutMs: undefined },
-    { cluster: null },
   ];
   for (const options of harmless)
     assert.doesNotThrow(() => check(options), JSON.stringify(options));

@@ -40,7 +40,7 @@ test('the node, state machine and disk APIs reject invalid arguments', async () 
   await assertRefused([
     [
       () => node.command(1, untyped({ retries: 3 })),
-      /unknown option retries: its options are \{ timeoutMs \}/,
+      /unknown option retries: its options are \{ timeoutMs, signal \}/,
     ],
     [() => node.query('sum', untyped({ stale: true })), /unknown option stale/],
     [() => startNode(untyped(Promise.resolve({}))), /is an await missing/],

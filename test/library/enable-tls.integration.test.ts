@@ -2,9 +2,10 @@
 
 import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
+import { setTimeout } from 'node:timers/promises';
 import type { TcpNetworkOptions } from '../../src/cluster/transport/tcp/options.ts';
-import { TcpNetwork } from '../../src/library/index.ts';
-import { trusted } from '../cluster/transport/certificates.ts';
+import { startNode, TcpNetwork } from '../../src/library/index.ts';
+import { trusted, untrusted } from '../cluster/transport/certificates.ts';
 import { freeAddresses } from '../cluster/transport/tcp-helpers.ts';
 import { Sum } from './cluster.ts';
 import { longTimeout, TcpCluster } from './tcp-cluster.ts';
@@ -77,4 +78,26 @@ test('two rolling restarts and moveNode move a busy cluster to TLS on the same p
     networks.set(id, await restart(id, { tls, addresses }));
   }
   await finish();
+});
+
+test('when TLS rejects every peer, the error and explain() give the reason', async (t) => {
+  const addresses = await freeAddresses(...ids);
+  const start = (id: string, own: typeof trusted) =>
+    startNode({
+      id,
+      nodes: ids,
+      machine: () => new Sum(),
+      storage: 'memory',
+      network: new TcpNetwork({ addresses, tls: { ...own, ca: own.cert } }),
+    });
+  const nodes = [await start('a', trusted), await start('b', untrusted)] as const;
+  t.after(() => Promise.all(nodes.map((node) => node.stop())));
+  const reason =
+    /the connection to b fails: its certificate is signed by an authority that is not trusted/;
+  while (!reason.test(nodes[0].explain())) await setTimeout(20);
+  assert.doesNotMatch(nodes[0].explain(), /connection to c/, 'c is only down');
+  await assert.rejects(nodes[0].command(1, { timeoutMs: 100 }), {
+    reason: 'noLeader',
+    message: reason,
+  });
 });

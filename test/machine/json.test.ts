@@ -14,7 +14,11 @@ test('parseJson and JSON.stringify round-trip values, including numbers beyond d
     '1e2',
     '0.1',
     '-12.5',
+    '8999999999999999',
     '9007199254740991',
+    '9999999999999999',
+    '-9007199254740993',
+    '10000000000000001',
     '9007199254740993',
     '123456789012345678901234567890',
     '0.12345678901234567890123',
@@ -56,6 +60,8 @@ test('parseJson limits the nesting depth', () => {
   const nest = (depth: number) => '['.repeat(depth) + ']'.repeat(depth);
   assert.equal(JSON.stringify(parseJson(nest(maxJsonDepth))), nest(maxJsonDepth));
   assert.throws(() => parseJson(nest(maxJsonDepth + 1)), /nested more than/);
+  const mixed = `${'[{"a":'.repeat(maxJsonDepth / 2)}[]${'}]'.repeat(maxJsonDepth / 2)}`;
+  assert.throws(() => parseJson(mixed), /nested more than/);
   assert.throws(() => parseJson(nest(1_000_000)), SyntaxError);
   assert.throws(() => parseJson(`[1.0,${nest(1_000_000)}]`), SyntaxError);
   assert.throws(() => parseJson('1e99999999999999999'), /exponent out of range/);

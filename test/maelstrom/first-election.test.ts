@@ -38,7 +38,7 @@ async function start(launcher: Launcher | null, client = 'c1') {
   const raft = { hasCaughtUp: false };
   const node = new StreamedNode((it) => {
     it.handle('ping', () => ({ type: 'ping_ok' }));
-    holdInitReply(it, raft, launcher, { clock, uptimeMs: () => clock.now() });
+    holdInitReply(it, () => raft.hasCaughtUp, launcher, { clock, uptimeMs: () => clock.now() });
   });
   node.send({ type: 'init', msg_id: 1, node_id: 'n1', node_ids: ['n1', 'n2'] }, client);
   await node.ask({ type: 'ping' }, 'n2');

@@ -10,7 +10,7 @@ import { createInterface } from 'node:readline';
 import { test } from 'node:test';
 import { setTimeout } from 'node:timers/promises';
 
-const library = new URL('../../src/maelstrom/node.js', import.meta.url);
+const library = new URL('../../src/maelstrom/node.ts', import.meta.url);
 const program = `
 import { MaelstromNode } from '${library}';
 const node = new MaelstromNode();

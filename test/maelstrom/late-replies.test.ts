@@ -25,6 +25,7 @@ async function start(
   workload: string,
   nodeIds: readonly string[],
   options: Pick<LinKvOptions, 'requestTimeoutMs' | 'isUnderMaelstrom'>,
+  duringInit: (ask: PausableNode['ask']) => void = () => {},
 ): Promise<PausableNode> {
   const virtual = new VirtualClock();
   let pausedMs = 0;
@@ -42,6 +43,7 @@ async function start(
   const ask = (msgId: number, body: object, id = 101): void =>
     node.receive({ id, src: 'c1', dest: 'n0', body: { type: 'read', ...body, msg_id: msgId } });
   ask(1, { type: 'init', node_id: 'n0', node_ids: nodeIds }, 100);
+  duringInit(ask);
   await virtual.advance(100);
   return {
     ask,
@@ -112,6 +114,28 @@ test('a request that Maelstrom queued while the node was down is not answered', 
   }
 });
 
+test('a request that arrives before the node has started is not answered, because its age is unknown', async () => {
+  for (const isUnderMaelstrom of [true, false]) {
+    const node = await start('g-set', ['n0'], { isUnderMaelstrom }, (ask) => ask(2, {}));
+    node.ask(3, {});
+    await node.wait(600);
+    assert.equal(node.replyTo(2)?.type, isUnderMaelstrom ? undefined : 'read_ok');
+    assert.equal(node.replyTo(3)?.type, 'read_ok');
+  }
+});
+
+test('after a pause of any length, a request that may have waited fails before its client gives up', async () => {
+  for (const pauseMs of [0, 200, 450, 650, 950, 1500, 4000]) {
+    const node = await start('g-set', ['n0', 'n1', 'n2'], { isUnderMaelstrom: true });
+    await node.wait(1000);
+    node.pause(pauseMs);
+    await node.wait(100);
+    node.ask(2, {});
+    await node.wait(4900 - 100 - pauseMs);
+    assert.equal(node.replyTo(2)?.['code'], 11, `a pause of ${pauseMs} ms`);
+  }
+});
+
 /** Returns after how long a node without a quorum answers a request that follows a gap in its input; null if never. */
 async function replyMsAfterGap(gapMs: number, isEndedByPeer: boolean): Promise<number | null> {
   const node = await start('g-set', ['n0', 'n1', 'n2'], { isUnderMaelstrom: true });
@@ -144,13 +168,13 @@ test('on a slow network, a request may have waited for a whole long gap, or for 
   const slow = new RequestAge(clock, () => 2000);
   await clock.advance(6000);
   slow.recordInput(true);
-  assert.equal(slow.maxMs, 6000);
+  assert.equal(slow.earliestSentMs, 0);
 
   let nowMs = 0;
   const paused = new RequestAge({ ...realClock, now: () => nowMs, every: () => () => {} }, () => 0);
   nowMs = 6000;
   paused.recordInput(true);
-  assert.equal(paused.maxMs, 6000);
+  assert.equal(paused.earliestSentMs, 0);
 });
 
 test('a request to an idle node gets the whole timeout', async () => {

@@ -5,7 +5,7 @@ import { parseJson } from '../../src/machine/json.ts';
 import { serveLinKv } from '../../src/maelstrom/lin-kv.ts';
 import type { Body } from '../../src/maelstrom/message.ts';
 import type { MaelstromNode } from '../../src/maelstrom/node.ts';
-import { parsePackets } from '../../src/maelstrom/transport/peer-packets.ts';
+import { partsOf } from '../../src/maelstrom/transport/envelope.ts';
 import { MemoryStore } from '../../src/persistence/memory.ts';
 import { type Clock, realClock } from '../../src/replica/index.ts';
 import { hangMs } from '../support/process.ts';
@@ -202,9 +202,7 @@ test('peer messages with impossible contents are dropped and counted; the node k
   // The node has a leader now, and asks it for a session.
   let sentBody = (await cluster.next()).body;
   while (sentBody.type !== 'bundle') sentBody = (await cluster.next()).body;
-  const types = parsePackets(sentBody as Body).map(
-    (packet) => packet.kind === 'direct' && packet.payload.type,
-  );
+  const types = partsOf(sentBody as Body).map((part) => (part as Body).type);
   assert.deepEqual(types, ['forwardRequest', 'appendResponse'], 'a valid append gets a response');
 });
 

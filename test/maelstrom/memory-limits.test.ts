@@ -3,7 +3,8 @@
 import assert from 'node:assert/strict';
 import { PassThrough, Writable } from 'node:stream';
 import { test } from 'node:test';
-import { MaelstromNode, type Reply } from '../../src/maelstrom/node.ts';
+import { MaelstromNode } from '../../src/maelstrom/node.ts';
+import type { Reply } from '../../src/maelstrom/node-options.ts';
 import { flushEvents, StreamedNode } from './streams.ts';
 
 const mebibyte = 1024 * 1024;

@@ -320,10 +320,12 @@ test("the service clients use the message formats of Maelstrom's services", asyn
   assert.equal(await timestamp, 9);
 });
 
-test('all messages of one event loop turn are sent in one write', async () => {
+test('all messages that result from one chunk of input are sent in one write', async () => {
   const node = await StreamedNode.initialized(echo);
   const before = node.writes.length;
-  for (let i = 0; i < 50; i++) node.send({ type: 'echo', echo: i, msg_id: 100 + i });
+  const lineOf = (i: number): string =>
+    `${JSON.stringify({ src: 'c1', dest: 'n1', body: { type: 'echo', echo: i, msg_id: i } })}\n`;
+  node.write(Array.from({ length: 50 }, (_, i) => lineOf(100 + i)).join(''));
   node.node.send('n2', { type: 'hello' });
   await flushEvents();
   assert.equal(node.messages.length, 52);

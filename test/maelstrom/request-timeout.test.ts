@@ -1,4 +1,4 @@
-/** The default request timeout of lin-kv grows with the network's latency, as that of Maelstrom's clients does. */
+/** A lin-kv node waits for a working leader on a slow network, as Maelstrom's clients do. */
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
@@ -51,7 +51,21 @@ test('among 15 nodes with a latency of 700 ms, a write succeeds at a follower', 
   assert.equal((await writeAt(cluster, cluster.followers[0])).body?.type, 'write_ok');
 });
 
-test('an explicit request timeout does not grow with the latency', async () => {
+test('with exponentially distributed latency, no request fails while the leader is stable', async () => {
+  const cluster = await VirtualCluster.start(5, { meanMs: 200, distribution: 'exponential' });
+  await cluster.clock.advance(20_000);
+  const pending: Promise<TimedReply>[] = [];
+  for (let count = 0; count < 200; count++) {
+    pending.push(cluster.write(cluster.names[count % 5] ?? '', 1, count));
+    await cluster.clock.advance(30);
+  }
+  await cluster.clock.advance(10_000);
+  const replies = await Promise.all(pending);
+  assert.ok(replies.some(({ tookMs }) => tookMs > 1300));
+  assert.ok(replies.every(({ body }) => body?.type === 'write_ok'));
+});
+
+test('an explicit request timeout is not extended', async () => {
   const cluster = await clusterWith(300, { requestTimeoutMs: 950 });
   const { body } = await writeAt(cluster, cluster.followers[0]);
   assert.equal(body?.['code'], 0);

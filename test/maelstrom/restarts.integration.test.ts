@@ -66,7 +66,7 @@ function launch(
     size,
     command: [...(launcher.prefix ?? []), ...wrapper, ...node],
   };
-  const file = fileURLToPath(new URL('test-program.js', import.meta.url));
+  const file = fileURLToPath(new URL('test-program.ts', import.meta.url));
   const child = new Child(process.execPath, [file, JSON.stringify(setup)], { TMPDIR });
   t.after(async () => {
     child.process.stdin.end();

@@ -29,8 +29,8 @@ import { Child, longTimeoutFlags, repositoryFile } from '../support/process.ts';
 
 const linKv = [process.execPath, repositoryFile('bin/lin-kv'), ...longTimeoutFlags];
 const wrapperScript = ['/bin/sh', '-c', '"$@"; true', 'wrapper', ...linKv];
-const memoryNode = [process.execPath, repositoryFile('dist/test/lab/nodes/local-reads.js')];
-const fakeJvm = fileURLToPath(new URL('fake-jvm.js', import.meta.url));
+const memoryNode = [process.execPath, repositoryFile('test/lab/nodes/local-reads.ts')];
+const fakeJvm = fileURLToPath(new URL('fake-jvm.ts', import.meta.url));
 const init = { type: 'init', node_id: 'n0', node_ids: ['n0'] };
 const write = (value: number) => ({ type: 'write', key: 1, value });
 const read = { type: 'read', key: 1 };
@@ -211,7 +211,7 @@ test('a node recovers its data when it is started by a wrapper script that does 
 });
 
 test('a node with a custom state machine recovers its data after a kill', async (t) => {
-  const auction = [process.execPath, repositoryFile('dist/examples/auction-node.js')];
+  const auction = [process.execPath, repositoryFile('examples/auction-node.ts')];
   const jvm = new Jvm(t, { TMPDIR: tempDirectory() }, auction);
   // The node's time limit is short, and a bid is safe to retry.
   const requestWithRetry = async (body: object): Promise<Body> => {

@@ -2,7 +2,8 @@
 
 import assert from 'node:assert/strict';
 import { PassThrough, Writable } from 'node:stream';
-import { MaelstromNode, type NodeOptions } from '../../src/maelstrom/node.ts';
+import { MaelstromNode } from '../../src/maelstrom/node.ts';
+import type { NodeOptions } from '../../src/maelstrom/node-options.ts';
 
 export interface SentMessage {
   readonly src: string;

@@ -8,7 +8,8 @@ import { VirtualClock } from '../../src/lab/model/time/virtual-clock.ts';
 import { Client } from '../../src/lab/model/workload/client.ts';
 import type { LinKvOptions } from '../../src/maelstrom/lin-kv.ts';
 import type { Body } from '../../src/maelstrom/message.ts';
-import { MaelstromNode, type Reply } from '../../src/maelstrom/node.ts';
+import { MaelstromNode } from '../../src/maelstrom/node.ts';
+import type { Reply } from '../../src/maelstrom/node-options.ts';
 import type { ServingReplica } from '../../src/maelstrom/observer.ts';
 import { serveWorkload } from '../../src/maelstrom/serve-workload.ts';
 import type { AnyWorkload } from '../../src/maelstrom/workload.ts';
@@ -24,7 +25,10 @@ export interface TimedReply {
 
 /** The node options that a test overrides. */
 export type NodeExtras = Partial<
-  Pick<LinKvOptions, 'createStore' | 'observer' | 'settings' | 'leaseReads' | 'requestTimeoutMs'>
+  Pick<
+    LinKvOptions,
+    'createStore' | 'observer' | 'settings' | 'leaseReads' | 'requestTimeoutMs' | 'args'
+  >
 >;
 
 export class VirtualCluster {

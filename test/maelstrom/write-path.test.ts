@@ -30,8 +30,8 @@ test('the walk-through of a write names each file that the write runs', async (t
 
   const files = result
     .filter(({ functions }) => functions.some(({ ranges }) => ranges[0]?.count))
-    .flatMap(({ url }) => /\/dist\/src\/((?!raft\/|lab\/|common\/).*)\.js$/.exec(url)?.[1] ?? []);
-  assert.ok(files.includes('replica/driver'), files.join());
+    .flatMap(({ url }) => /\/src\/((?!raft\/|lab\/|common\/).*)\.ts$/.exec(url)?.[1] ?? []);
+  assert.ok(files.includes('replica/replica'), files.join());
   const page = readFileSync(repositoryFile('src/README.md'), 'utf8');
   assert.deepEqual(
     files.filter((file) => !page.includes(`](${file}.ts)`)),

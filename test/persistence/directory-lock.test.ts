@@ -58,7 +58,7 @@ function lockFile(t: TestContext): string {
 }
 
 const inUseError = { name: 'StoreRefusal', problem: 'inUse' };
-const lockModule = new URL('../../src/persistence/disk/directory-lock.js', import.meta.url).href;
+const lockModule = new URL('../../src/persistence/disk/directory-lock.ts', import.meta.url).href;
 const holdingScript = `
   const { DirectoryLock } = await import(${JSON.stringify(lockModule)});
   const path = process.argv[1];

@@ -55,7 +55,7 @@ function runProgram(directory: string, definitions: string): Child {
   return new Child(process.execPath, ['--input-type=module', '-e', program, directory]);
 }
 
-const moduleOf = (path: string): string => JSON.stringify(repositoryFile(`dist/src/${path}`));
+const moduleOf = (path: string): string => JSON.stringify(repositoryFile(`src/${path}`));
 
 const products: Record<string, (directory: string) => Child> = {
   'the Maelstrom node': (directory) =>
@@ -63,7 +63,7 @@ const products: Record<string, (directory: string) => Child> = {
   startNode: (directory) =>
     runProgram(
       directory,
-      `const { startNode } = await import(${moduleOf('library/index.js')});
+      `const { startNode } = await import(${moduleOf('library/index.ts')});
       const machine = () => ({
         value: 0,
         apply(value) { return (this.value = value); },
@@ -78,7 +78,7 @@ const products: Record<string, (directory: string) => Child> = {
   startStore: (directory) =>
     runProgram(
       directory,
-      `const { startStore } = await import(${moduleOf('store/embedded/index.js')});
+      `const { startStore } = await import(${moduleOf('store/embedded/index.ts')});
       const { client } = await startStore({ directory, timeoutMs });
       const read = async () => Number((await client.get('k')) ?? 0);
       const write = (value) => client.put('k', String(value));`,

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { VirtualClock } from '../../src/lab/model/time/virtual-clock.ts';
 import { asNodeId, type NodeId } from '../../src/raft/index.ts';
-import { RelayingTransport } from '../../src/replica/relaying/relaying-transport.ts';
+import { Router } from '../../src/replica/relaying/router.ts';
 
 const [far, leader, relay] = [asNodeId('far'), asNodeId('leader'), asNodeId('relay')];
 
@@ -10,15 +10,14 @@ const [far, leader, relay] = [asNodeId('far'), asNodeId('leader'), asNodeId('rel
 function relayedNode() {
   const hops: NodeId[] = [];
   const losses: NodeId[] = [];
-  const transport = new RelayingTransport<never, string>({
+  const transport = new Router<string>({
     id: far,
     nodes: [far, leader, relay],
     clock: new VirtualClock(),
     incarnation: 1,
     sendOver: (to, { kind }) => kind !== 'probe' && hops.push(to),
-    encode: String,
-    decode: () => null,
-    deliver() {},
+    isRelaying: true,
+    deliver: () => [],
     onLost: (peer) => losses.push(peer),
   });
   const receiveProbe = (number: number, heard: Record<string, NodeId[]>): void =>

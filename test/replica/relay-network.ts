@@ -1,10 +1,13 @@
-/** A simulated network of `RelayingTransport` nodes, running on virtual time. */
+/** A simulated network of `Router` nodes, running on virtual time. */
 
 import { VirtualClock } from '../../src/lab/model/time/virtual-clock.ts';
 import { asNodeId, type NodeId } from '../../src/raft/index.ts';
-import { type Addressed, type Packet, RelayingTransport } from '../../src/replica/index.ts';
+import { type Packet, type PeerMessageKind, Router } from '../../src/replica/index.ts';
 
-export interface TestMessage extends Addressed {
+export interface TestMessage {
+  readonly kind: PeerMessageKind;
+  readonly from: NodeId;
+  readonly to: NodeId;
   readonly text: string;
 }
 
@@ -12,7 +15,7 @@ export interface TestMessage extends Addressed {
 export class RelayNetwork {
   readonly clock: VirtualClock = new VirtualClock();
   readonly nodes: readonly NodeId[];
-  readonly transports: Map<NodeId, RelayingTransport<TestMessage, TestMessage>> = new Map();
+  readonly transports: Map<NodeId, Router<TestMessage>> = new Map();
   readonly delivered: TestMessage[] = [];
   readonly lost: { readonly at: NodeId; readonly peer: NodeId }[] = [];
   /** Links that do not work, as `from>to`. */
@@ -44,16 +47,18 @@ export class RelayNetwork {
     this.transports.set(id, this.#open(id));
   }
 
-  #open(id: NodeId): RelayingTransport<TestMessage, TestMessage> {
-    return new RelayingTransport<TestMessage, TestMessage>({
+  #open(id: NodeId): Router<TestMessage> {
+    return new Router<TestMessage>({
       id,
       nodes: this.nodes,
       clock: this.clock,
       incarnation: this.#incarnations++,
       sendOver: (to, packet) => this.#transmit(id, to, packet),
-      encode: (message) => message,
-      decode: (_from, message) => message,
-      deliver: (message) => this.#onDelivered(message),
+      isRelaying: true,
+      deliver: (_from, message) => {
+        this.#onDelivered(message);
+        return [message];
+      },
       onLost: (peer) => this.lost.push({ at: id, peer }),
       responseTimeoutMs: () => this.responseTimeoutMs,
     });
@@ -80,7 +85,7 @@ export class RelayNetwork {
   }
 
   send(message: TestMessage): void {
-    this.transports.get(message.from)?.send(message);
+    this.transports.get(message.from)?.send(message.to, message, [message], this.clock.now());
   }
 
   /** Sends a request to each other node every 10 ms, as a busy leader does. */

@@ -328,14 +328,13 @@ test('a restarted replica resumes from its store', async () => {
   assert.ok(after.replica.status().currentTerm > 1);
 });
 
-test('an observer sees roles, messages and outcomes', async () => {
+test('an observer sees roles, messages and the outcomes of forwarded commands', async () => {
   const seen = new Set<string>();
   const cluster = await withLeader(3, {
     observer: (id) => ({
       onRoleChange: ({ role }) => seen.add(`${id} ${role}`),
       onSent: ({ kind }) => seen.add(`sent ${kind}`),
       onReceived: ({ kind }) => seen.add(`received ${kind}`),
-      onAnswered: (kind, outcome) => seen.add(`${kind} ${outcome.kind}`),
       onForwarded: (outcome) => seen.add(`forwarded ${outcome.kind}`),
     }),
   });
@@ -346,8 +345,6 @@ test('an observer sees roles, messages and outcomes', async () => {
     `${leader.id} leader`,
     'sent voteRequest',
     'received appendRequest',
-    'command done',
-    'query done',
     'forwarded done',
   ]) {
     assert.ok(seen.has(what), what);

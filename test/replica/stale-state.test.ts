@@ -10,8 +10,9 @@ import { VirtualClock } from '../../src/lab/model/time/virtual-clock.ts';
 import type { SessionResult } from '../../src/machine/session-command.ts';
 import { MemoryStore } from '../../src/persistence/memory.ts';
 import { asLogIndex, asNodeId, asTerm, membershipOf } from '../../src/raft/index.ts';
-import { Applier } from '../../src/replica/applier.ts';
+import { DirectApplier } from '../../src/replica/applier.ts';
 import type { ForwardRequest, ForwardResponse, Outcome } from '../../src/replica/index.ts';
+import { WorkQueue } from '../../src/replica/work-queue.ts';
 import {
   add,
   followersOf,
@@ -367,9 +368,9 @@ test('work pending when a replica stops changes neither its state machine nor it
       void reads.push(() => store.readSnapshot(...args)),
   };
   const machine = new Sum();
-  const applier = new Applier<never, never, never>(
+  const applier = new DirectApplier<never, never, never>(
     { machine: machine as never, store: slow, clock },
-    (error) => assert.fail(String(error)),
+    new WorkQueue((error) => assert.fail(String(error))),
   );
   applier.takeSnapshot(metaAt(1), () => {});
   applier.restore(metaAt(3), () => assert.fail('the restore completed after the applier stopped'));

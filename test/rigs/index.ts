@@ -6,8 +6,6 @@ import { libraryCommand } from './library-simulator/command.ts';
 import { storeSimulationCommand } from './store-simulator/command.ts';
 import { storeTestCommand } from './store-test/command.ts';
 
-export { UsageError } from '../../src/cli/exit-status.ts';
-
 export const commands: Record<RigCommand, (args: readonly string[]) => Promise<number>> = {
   'simulate --identity': identityCommand,
   'simulate --library': libraryCommand,

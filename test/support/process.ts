@@ -15,7 +15,7 @@ export const newRun = (): Record<string, string> => ({ RAFTWRIGHT_RUN: randomUUI
 
 /** Resolves a path relative to the repository root. */
 export function repositoryFile(path: string): string {
-  return fileURLToPath(new URL(`../../../${path}`, import.meta.url));
+  return fileURLToPath(new URL(`../../${path}`, import.meta.url));
 }
 
 export interface ProcessResult {

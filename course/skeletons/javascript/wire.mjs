@@ -1,7 +1,5 @@
 /** Input and output of a node, as docs/learn/course/wire.md describes them. Contains no Raft logic. */
 
-import { createInterface } from 'node:readline';
-
 /** Your node's interface to the network, the disk and randomness. */
 export class Wire {
   #hasDisk;
@@ -65,7 +63,7 @@ export function run(create) {
     lastTick = now;
   };
   setInterval(catchUp, 10).unref();
-  createInterface({ input: process.stdin }).on('line', (line) => {
+  const receive = (line) => {
     catchUp();
     const message = JSON.parse(line);
     const { body } = message;
@@ -78,5 +76,12 @@ export function run(create) {
     else if (body.type === 'tick') node.onTick(body.now);
     // A message before `init` is dropped, as a network may do.
     else node?.onMessage(message);
+  };
+  // Only a newline ends a message. node:readline would also split at U+2028, which a string may contain.
+  let rest = '';
+  process.stdin.setEncoding('utf8').on('data', (chunk) => {
+    const lines = (rest + chunk).split('\n');
+    rest = lines.pop();
+    for (const line of lines) receive(line);
   });
 }

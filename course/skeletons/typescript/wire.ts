@@ -1,7 +1,5 @@
 /** Input and output of a node, as docs/learn/course/wire.md describes them. Contains no Raft logic. */
 
-import { createInterface } from 'node:readline';
-
 /** The fields common to all message bodies. Describe your own bodies as a union of types that extend it. */
 export interface Body {
   readonly type: string;
@@ -65,9 +63,15 @@ export function run(create: (wire: Wire) => Node): void {
       setInterval(catchUp, 10).unref();
     },
   );
-  createInterface({ input: process.stdin }).on('line', (line) => {
-    catchUp();
-    receive(line);
+  // Only a newline ends a message. node:readline would also split at U+2028, which a string may contain.
+  let rest = '';
+  process.stdin.setEncoding('utf8').on('data', (chunk: string) => {
+    const lines = (rest + chunk).split('\n');
+    rest = lines.pop() ?? '';
+    for (const line of lines) {
+      catchUp();
+      receive(line);
+    }
   });
 }
 

@@ -1,5 +1,6 @@
 /** Tracks the identity check (`Checkpoint`) of each peer connection, including the peer's latest handshake. */
 
+import { ConnectionError } from '../../common/connection-error.ts';
 import type { Checkpoint, GatedConnection } from '../transport/gate.ts';
 import { type Handshake, type PeerHandshakes, parseHandshake } from './handshake.ts';
 
@@ -107,9 +108,9 @@ export class Checkpoints implements Iterable<GuardCheckpoint> {
 
   /**
    * Ensures that only one process is connected under each node name. The process that connected first wins, unless the
-   * new process has a higher `rankOf`. Returns the reason for rejecting the new connection, or null.
+   * new process has a higher `rankOf`. Returns the rejection of the new connection, or null.
    */
-  resolveDuplicates(checkpoint: GuardCheckpoint): string | null {
+  resolveDuplicates(checkpoint: GuardCheckpoint): Error | null {
     const { peer, peerHandshake } = checkpoint;
     const duplicates = [...this.#all].filter(
       (other) =>
@@ -124,12 +125,14 @@ export class Checkpoints implements Iterable<GuardCheckpoint> {
       clusters.size > 1
         ? `correct the address that connects the clusters ${[...clusters].sort().join(' and ')}`
         : 'stop the process that runs on a copy of the data directory';
-    // The peer classifies this message by its start: see rejections.ts.
-    const reason = `another process goes by the name ${peer}: ${remedy}`;
-    if (duplicates.some((duplicate) => rankOf(duplicate) >= rankOf(checkpoint))) return reason;
+    const rejection = new ConnectionError(
+      'twin',
+      `another process goes by the name ${peer}: ${remedy}`,
+    );
+    if (duplicates.some((duplicate) => rankOf(duplicate) >= rankOf(checkpoint))) return rejection;
     for (const duplicate of duplicates) {
       this.delete(duplicate);
-      duplicate.connection.refuse(reason);
+      duplicate.connection.refuse(rejection);
     }
     return null;
   }

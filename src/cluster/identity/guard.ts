@@ -16,6 +16,7 @@
  * Kafka's KIP-853 also identifies a voter by its directory. docs/internals/identity.md lists the undetectable cases.
  */
 
+import { ConnectionError } from '../../common/connection-error.ts';
 import type { Disk } from '../../persistence/disk/disk.ts';
 import { readIdentity } from '../../persistence/identity.ts';
 import type { ScrubStep } from '../../persistence/integrity/file-corruption.ts';
@@ -64,8 +65,8 @@ export interface GuardOptions {
    * same backup. Such a node is rejected instead of replacing a member.
    */
   readonly onBackupObsolete?: () => void;
-  /** The role that the node requests after data loss: see `Handshake`. If null, it waits for an operator. */
-  readonly rejoinsAs: RejoinRole | null;
+  /** Whether the node asks to rejoin after data loss. Otherwise it waits for an operator. */
+  readonly mayRejoin: boolean;
   /**
    * Returns the role in which a rejoining peer is added again, or null if an operator has removed it. Set it if the
    * state machine keeps the member list. Otherwise operators must change the membership through the guard.
@@ -359,9 +360,8 @@ export class Guard implements Gate {
       handshake !== null && checkpoint.peerHandshake?.version === handshake.version;
     checkpoint.peerHandshake = handshake;
     if (!hasOnlyMarks) tracker.recordProgress(this.#core);
-    const mismatch = this.#checkCluster(checkpoint.peer, handshake);
     const refusal =
-      mismatch ??
+      this.#checkCluster(checkpoint.peer, handshake) ??
       this.#checkpoints.resolveDuplicates(checkpoint) ??
       tracker.recordHandshake(checkpoint.peer, handshake, this.#core);
     if (refusal === null) {
@@ -372,15 +372,15 @@ export class Guard implements Gate {
     if (handshake !== null) checkpoint.connection.tell(checkpoint.greeting());
     this.#checkpoints.delete(checkpoint);
     this.#reconcile();
-    throw new Error(refusal);
+    throw refusal;
   }
 
   /** Returns why a peer is not part of this node's cluster, or null, and reports the result. */
-  #checkCluster(peer: string, handshake: Handshake | null): string | null {
+  #checkCluster(peer: string, handshake: Handshake | null): Error | null {
     const reason = this.#loadedComponents.tracker.clusterMismatch(peer, handshake);
     const foreign = reason === null ? null : { reason, cluster: handshake?.cluster ?? null };
     this.#options.onPeerChecked?.(peer, foreign);
-    return reason;
+    return reason === null ? null : new ConnectionError('otherHistory', reason);
   }
 
   #reconcileAfter(ms: number): void {

@@ -58,8 +58,7 @@ export interface Handshake extends FileHealth {
    */
   readonly mayRejoin: boolean;
   /**
-   * The node's configured role while it asks to rejoin after data loss; otherwise null. The leader takes the
-   * role from `formerRoles` instead.
+   * Null unless the node asks to rejoin after data loss. The role itself is ignored: see `formerRoles`.
    */
   readonly rejoinsAs: RejoinRole | null;
   /** The roles that the node has persisted. Null in a repair request. */
@@ -96,14 +95,14 @@ export function parseHandshake(json: string, isDialed = false): Handshake {
   );
   return {
     run: stringField(fields, 'run'),
-    version: count(fields, 'version'),
+    version: count(fields['version'], 'version'),
     directory: stringField(fields, 'directory'),
     contents,
     cluster: fields['cluster'] === null ? null : parseRecord(fields['cluster']),
     proposal: nullableStringField(fields, 'proposal'),
     pledge: nullableStringField(fields, 'pledge'),
     loss: nullableStringField(fields, 'loss'),
-    mayRejoin: flag(fields, 'mayRejoin'),
+    mayRejoin: flag(fields['mayRejoin'], 'mayRejoin'),
     rejoinsAs,
     formerRoles: parseFormerRoles(fields['formerRoles']),
     ...parseHealth(fields),
@@ -113,9 +112,9 @@ export function parseHandshake(json: string, isDialed = false): Handshake {
 function parseHealth(fields: Fields): FileHealth {
   return {
     damage: nullableStringField(fields, 'damage'),
-    isUnreadable: flag(fields, 'isUnreadable'),
+    isUnreadable: flag(fields['isUnreadable'], 'isUnreadable'),
     voters: stringArrayField(fields, 'voters'),
-    isPetitioning: flag(fields, 'isPetitioning'),
+    isPetitioning: flag(fields['isPetitioning'], 'isPetitioning'),
     checked: stringArrayField(fields, 'checked'),
     consents: stringArrayField(fields, 'consents'),
   };
@@ -141,7 +140,7 @@ function parseRecord(value: unknown): ClusterRecord {
   const fields = object(value, 'a cluster');
   return {
     id: stringField(fields, 'id'),
-    isUpgraded: flag(fields, 'isUpgraded'),
+    isUpgraded: flag(fields['isUpgraded'], 'isUpgraded'),
     bindings: objectArrayField(fields, 'bindings').map(parseBinding),
     terms: objectArrayField(fields, 'terms').map(parseTerm),
   };
@@ -150,24 +149,27 @@ function parseRecord(value: unknown): ClusterRecord {
 function parseBinding(fields: Fields): Binding {
   return {
     node: stringField(fields, 'node'),
-    generation: count(fields, 'generation'),
+    generation: count(fields['generation'], 'generation'),
     directory: nullableStringField(fields, 'directory'),
-    isAdmitted: flag(fields, 'isAdmitted'),
+    isAdmitted: flag(fields['isAdmitted'], 'isAdmitted'),
     since: parsePosition(object(fields['since'], 'since')),
     mark: parsePosition(object(fields['mark'], 'mark')),
   };
 }
 
 function parsePosition(fields: Fields): Position {
-  return { term: count(fields, 'term'), index: count(fields, 'index') };
+  return { term: count(fields['term'], 'term'), index: count(fields['index'], 'index') };
 }
 
 function parseTerm(fields: Fields): TermRecord {
   const leader = fields['leader'] === null ? null : object(fields['leader'], 'leader');
   return {
-    term: count(fields, 'term'),
-    leader: leader && { run: stringField(leader, 'run'), firstIndex: count(leader, 'firstIndex') },
-    commitIndex: count(fields, 'commitIndex'),
+    term: count(fields['term'], 'term'),
+    leader: leader && {
+      run: stringField(leader, 'run'),
+      firstIndex: count(leader['firstIndex'], 'firstIndex'),
+    },
+    commitIndex: count(fields['commitIndex'], 'commitIndex'),
   };
 }
 

@@ -1,5 +1,6 @@
 /** The state and decision logic of the identity guard, without timers or I/O. */
 
+import { ConnectionError } from '../../common/connection-error.ts';
 import type { StoredLog } from '../../persistence/log-store.ts';
 import { hasQuorum, type RaftView } from '../../raft/index.ts';
 import type { PeerMessage, PeerMessageKind } from '../../replica/index.ts';
@@ -55,7 +56,7 @@ export interface IdentityTrackerOptions {
   readonly log: StoredLog<unknown>;
   readonly createId: () => string;
   readonly mayDiscardBackup: boolean;
-  readonly rejoinsAs: RejoinRole | null;
+  readonly mayRejoin: boolean;
 }
 
 const electionMessageKinds: ReadonlySet<PeerMessageKind> = new Set([
@@ -71,7 +72,7 @@ export class IdentityTracker {
   readonly #directory: string;
   /** The run ID, which is chosen at random for each process. */
   readonly run: string;
-  readonly #rejoinsAs: RejoinRole | null;
+  readonly #mayRejoin: boolean;
   /** The term and last index on disk, used until the Raft core has started. */
   readonly #stored: Position;
   readonly #joiner: ClusterJoiner;
@@ -92,7 +93,7 @@ export class IdentityTracker {
     this.#node = node;
     this.#directory = directory;
     this.run = createId();
-    this.#rejoinsAs = options.rejoinsAs;
+    this.#mayRejoin = options.mayRejoin;
     const index = Math.max(log.entries.at(-1)?.index ?? 0, log.snapshot?.index ?? 0);
     this.#stored = { term: log.hardState.currentTerm, index };
     const found = contentsOf(log, index);
@@ -190,14 +191,15 @@ export class IdentityTracker {
     return clusterMismatch(this.#self, peer, handshake);
   }
 
-  /** Merges the handshake of a peer that `clusterMismatch` accepted. Returns a reason to reject the peer, or null. */
-  recordHandshake(peer: string, handshake: Handshake | null, core: RaftView | null): string | null {
+  /** Merges the handshake of a peer that `clusterMismatch` accepted. Returns the peer's rejection, or null. */
+  recordHandshake(peer: string, handshake: Handshake | null, core: RaftView | null): Error | null {
     const { cluster } = this.state;
     if (cluster === null) this.#joiner.recordHandshake(peer, handshake);
     else if (handshake?.cluster)
       this.#setCluster(mergeRecords(cluster, handshake.cluster, this.#directory));
     this.#clearOwnMark(core);
-    return handshake?.mayRejoin === false ? handshake.loss : null;
+    if (handshake?.mayRejoin !== false || handshake.loss === null) return null;
+    return new ConnectionError('otherHistory', handshake.loss);
   }
 
   recordProgress(core: RaftView | null): void {
@@ -232,8 +234,7 @@ export class IdentityTracker {
     const { cluster, isRejoining, formerRoles } = this.state;
     const { kind } = this.admissionStatus(core);
     this.isNotifyingRemovedMember = false;
-    if (kind === 'lost' && this.#rejoinsAs !== null)
-      this.state = { ...this.state, isRejoining: true };
+    if (kind === 'lost' && this.#mayRejoin) this.state = { ...this.state, isRejoining: true };
     if (kind !== 'admitted' || cluster === null || saved.cluster === null || core === null) return;
     const decided =
       core.role.kind === 'leader'
@@ -245,12 +246,9 @@ export class IdentityTracker {
     // requires a majority of the old voters, and this node is not one of them.
     const committed = committedMembership(core);
     // If an operator has voided the former role, any role will do.
-    const role = formerRoles
-      ? (formerRoleOf(formerRoles, this.#node) ?? 'learner')
-      : this.#rejoinsAs;
+    const role = formerRoleOf(formerRoles, this.#node) ?? 'learner';
     if (
-      role === null ||
-      this.#rejoinsAs === null ||
+      !this.#mayRejoin ||
       (hasRole(committed, this.#node, role) && committed.outgoing.length === 0)
     ) {
       this.state = { ...this.state, isRejoining: false };
@@ -363,8 +361,8 @@ export class IdentityTracker {
       proposal: saved.cluster === null ? this.#joiner.proposal : null,
       pledge: saved.pledge?.proposal ?? null,
       loss: admissionStatus.kind === 'lost' ? admissionStatus.reason : null,
-      mayRejoin: this.#rejoinsAs !== null,
-      rejoinsAs: this.state.isRejoining && isClusterCertain ? this.#rejoinsAs : null,
+      mayRejoin: this.#mayRejoin,
+      rejoinsAs: this.state.isRejoining && isClusterCertain && this.#mayRejoin ? 'learner' : null,
       formerRoles: saved.formerRoles ?? noFormerRoles,
     };
   }

@@ -3,9 +3,6 @@
  *
  * A node checks itself for lost data, because only it knows its log at that moment. It sends no message on a connection
  * before it has merged the other side's record.
- *
- * Rejection messages are sent to peers, which classify them by their text, so they are part of the peer protocol: see
- * src/store/server/net/failure-codes.ts.
  */
 
 import type { Contents, Handshake } from './handshake.ts';

@@ -3,6 +3,7 @@
  * all Raft messages, and writes nothing. A corrupt node that is still running uses its guard instead.
  */
 
+import { ConnectionError } from '../../common/connection-error.ts';
 import type { Disk } from '../../persistence/disk/disk.ts';
 import { readErrorOf } from '../../persistence/disk/read-error.ts';
 import type { Identity } from '../../persistence/identity.ts';
@@ -80,10 +81,7 @@ export class RepairRequest implements Gate {
   readonly #handshake: Handshake;
   #peers: readonly string[] = [];
   #idleMs = 0;
-  #end: (approval: RepairApproval | null) => void = () => {};
-  readonly #ended = new Promise<RepairApproval | null>((resolve) => {
-    this.#end = resolve;
-  });
+  readonly #end = Promise.withResolvers<RepairApproval | null>();
 
   constructor(options: RepairRequestOptions) {
     this.#options = options;
@@ -133,7 +131,7 @@ export class RepairRequest implements Gate {
     });
     this.#peers = links.peers;
     const stopTicks = clock.every(tickMs, () => this.#tick());
-    const approval = await this.#ended;
+    const approval = await this.#end.promise;
     stopTicks();
     await links.close();
     return approval;
@@ -141,7 +139,7 @@ export class RepairRequest implements Gate {
 
   /** Cancels the request. */
   stop(): void {
-    this.#end(null);
+    this.#end.resolve(null);
   }
 
   begin(): void {}
@@ -158,7 +156,7 @@ export class RepairRequest implements Gate {
     const { node, corruption, run } = this.#options;
     const { peer, connection } = checkpoint;
     const refusal = clusterMismatch({ node, ...this.#handshake }, peer, handshake);
-    if (refusal !== null) throw new Error(refusal);
+    if (refusal !== null) throw new ConnectionError('otherHistory', refusal);
     const isFirst = checkpoint.peerHandshake === undefined;
     checkpoint.peerHandshake = handshake;
     if (isFirst && handshake !== null && !connection.isOutgoing)
@@ -166,7 +164,7 @@ export class RepairRequest implements Gate {
     const cluster = this.#ownCluster(handshake?.cluster ?? null);
     if (cluster !== null && handshake?.voters.length) this.voters = handshake.voters;
     if (cluster !== null && isApproved(new Map([[peer, handshake]]), run))
-      this.#end({ corruption, cluster });
+      this.#end.resolve({ corruption, cluster });
   }
 
   /**

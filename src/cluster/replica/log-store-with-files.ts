@@ -44,16 +44,13 @@ export class StoreWithFiles<Command> implements LogStore<Command> {
   /** Writes queued until the preceding snapshot chunk has been passed to the state machine. */
   #queuedWrites: (() => void)[] | null = null;
   #failure: Error | null = null;
+  /** Called before a chunk is reported as written, if this node already has a range of the incoming snapshot. */
+  onKnown: (known: KnownBytes) => void = () => {};
 
   constructor(store: LogStore<Command>, files: MachineFiles) {
     this.#store = store;
     this.#files = files;
     this.#incoming = new IncomingSnapshot(files);
-  }
-
-  /** The byte range of the incoming snapshot that this node already has, or null. */
-  get known(): KnownBytes | null {
-    return this.#incoming.known;
   }
 
   async load(): Promise<StoredState<Command>> {
@@ -183,10 +180,15 @@ export class StoreWithFiles<Command> implements LogStore<Command> {
     if (this.#failure !== null) return done(this.#failure);
     const { snapshotChunk } = write;
     if (snapshotChunk === null) return this.#store.write(write, done);
+    const onWritten: Done = (failure) => {
+      const { known } = this.#incoming;
+      if (failure === null && known !== null) this.onKnown(known);
+      done(failure);
+    };
     this.#queuedWrites = [];
     this.#incoming.receiveChunk(snapshotChunk).then(
       (rest) =>
-        this.#resumeWrites(() => this.#store.write({ ...write, snapshotChunk: rest }, done)),
+        this.#resumeWrites(() => this.#store.write({ ...write, snapshotChunk: rest }, onWritten)),
       (error) => {
         this.#failure ??= error;
         this.#resumeWrites(() => done(error));

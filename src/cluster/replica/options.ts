@@ -9,7 +9,7 @@ import type {
 
 /** The options of `ClusterReplica.start`. */
 export interface ClusterReplicaOptions<Command, Query, Result>
-  extends ReplicaOptions<Command, Query, Result> {
+  extends Omit<ReplicaOptions<Command, Query, Result>, 'submitWaiting'> {
   /** The state machine, wrapped with sessions. It may have files, and `prepare` or `applyInSteps` methods. */
   readonly machine: SteppingMachine<
     SessionCommand<Command>,
@@ -34,11 +34,10 @@ export interface ClusterReplicaOptions<Command, Query, Result>
    * snapshot; the log is then not compacted until the next one is due. Default: always true.
    */
   readonly wantsSnapshot?: (index: LogIndex) => boolean;
-  /**
-   * Called when the machine throws while it produces a snapshot. The log is not compacted until the next snapshot is
-   * due. If this function throws, the replica stops. Default: the replica stops.
-   */
+  /** See `ApplierOptions`. */
   readonly onSnapshotError?: (error: unknown) => void;
+  /** The maximum number of pending operations. Further ones are rejected. Default: 10,000. */
+  readonly maxOpenRequests?: number;
   /** While this returns true, the core gets no ticks, so the node cannot campaign. Default: never. */
   readonly isHeld?: (core: RaftView) => boolean;
   /**

@@ -6,7 +6,13 @@
 import { isNativePromise } from '../../common/realm.ts';
 import type { SteppingMachine } from '../../machine/machine.ts';
 import type { CommandEntry, Entry, LogIndex, SnapshotMeta } from '../../raft/index.ts';
-import { Applier, type ApplierOptions, type OnResult } from '../../replica/applier.ts';
+import {
+  type Applier,
+  type ApplierOptions,
+  DirectApplier,
+  type OnResult,
+} from '../../replica/applier.ts';
+import { WorkQueue } from '../../replica/work-queue.ts';
 import { ApplyMeter } from './overload/apply-meter.ts';
 import { ApplySpeed } from './overload/apply-speed.ts';
 import type { MachineLoad } from './overload/in-flight-limit.ts';
@@ -21,13 +27,19 @@ export interface SlicedApplierOptions<Command, Query, Result>
   readonly machine: SteppingMachine<Command, Query, Result, Uint8Array>;
   readonly beforeApply?: (index: LogIndex) => void;
   readonly wantsSnapshot?: (index: LogIndex) => boolean;
-  readonly onSnapshotError?: (error: unknown) => void;
   readonly shedsLoad?: boolean;
   /** Whether a command comes from this node's clients. */
   readonly isOwn?: (command: Command) => boolean;
+  /** Called with the entries of each `apply`, before they are queued. */
+  readonly onCommitted?: (entries: readonly Entry<Command>[]) => void;
+  /** Called after the `done` of `apply` and `restore`. */
+  readonly onAdvanced?: () => void;
 }
 
-export class SlicedApplier<Command, Query, Result> extends Applier<Command, Query, Result> {
+export class SlicedApplier<Command, Query, Result> implements Applier<Command, Query, Result> {
+  readonly #queue: WorkQueue;
+  /** Takes and restores the snapshots. */
+  readonly #direct: DirectApplier<Command, Query, Result>;
   readonly #options: SlicedApplierOptions<Command, Query, Result>;
   readonly #meter: ApplyMeter;
   readonly #ownSpeed = new ApplySpeed();
@@ -38,7 +50,8 @@ export class SlicedApplier<Command, Query, Result> extends Applier<Command, Quer
     options: SlicedApplierOptions<Command, Query, Result>,
     onFailure: (error: unknown) => void,
   ) {
-    super(options, onFailure);
+    this.#queue = new WorkQueue(onFailure);
+    this.#direct = new DirectApplier(options, this.#queue);
     this.#options = options;
     this.#meter = new ApplyMeter(options.clock);
   }
@@ -47,11 +60,12 @@ export class SlicedApplier<Command, Query, Result> extends Applier<Command, Quer
     return { delayMs: this.#meter.delayMs, ownBytesPerMs: this.#ownSpeed.bytesPerMs };
   }
 
-  override apply(
+  apply(
     entries: readonly Entry<Command>[],
     onResult: OnResult<Command, Result>,
     done: () => void,
   ): void {
+    this.#options.onCommitted?.(entries);
     const parts = this.#options.machine.prepare === undefined ? [entries] : batchesOf(entries);
     const last = parts.pop() ?? [];
     let bytes = 0;
@@ -63,15 +77,16 @@ export class SlicedApplier<Command, Query, Result> extends Applier<Command, Quer
       this.#meter.recordFinished();
       this.applyingBytes -= bytes;
       done();
+      this.#options.onAdvanced?.();
     });
   }
 
-  /** Like `run`, but first yields to the event loop if the state machine has used up its time slice. */
+  /** Like `WorkQueue.run`, but first yields to the event loop if the state machine has used up its time slice. */
   #runInSlice(action: () => void): void {
-    this.run(() => {
+    this.#queue.run(() => {
       if (!this.#meter.mustYield) return action();
       this.#meter.recordYield();
-      const resume = this.pause();
+      const resume = this.#queue.pause();
       this.#options.clock.after(0, () => resume(action));
     });
   }
@@ -84,7 +99,7 @@ export class SlicedApplier<Command, Query, Result> extends Applier<Command, Quer
     this.#runInSlice(() => {
       const preparing = this.#prepare(entries);
       if (preparing === null) return this.#applyNow(entries, onResult, done);
-      this.continueAfter(preparing, () => this.#applyNow(entries, onResult, done));
+      this.#queue.continueAfter(preparing, () => this.#applyNow(entries, onResult, done));
     });
   }
 
@@ -117,7 +132,7 @@ export class SlicedApplier<Command, Query, Result> extends Applier<Command, Quer
           ? machine.apply(entry.command)
           : machine.applyInSteps(entry.command);
       if (isNativePromise(result)) {
-        return this.continueAfter(result, (resolved) => {
+        return this.#queue.continueAfter(result, (resolved) => {
           this.#meter.recordIdle();
           this.#recordResult(entry);
           onResult(entry, resolved);
@@ -137,7 +152,7 @@ export class SlicedApplier<Command, Query, Result> extends Applier<Command, Quer
     if (this.#options.isOwn?.(command)) this.#ownSpeed.record(bytes, tookMs);
   }
 
-  override query(query: Query, done: (result: Result) => void): void {
+  query(query: Query, done: (result: Result) => void): void {
     const runQuery = (): void => {
       this.#meter.recordIdle();
       const result = this.#options.machine.query(query);
@@ -152,22 +167,26 @@ export class SlicedApplier<Command, Query, Result> extends Applier<Command, Quer
     this.#runInSlice(() => {
       const preparing = this.#options.machine.prepareQuery?.(query) ?? null;
       if (preparing === null) return runQuery();
-      this.continueAfter(preparing, runQuery);
+      this.#queue.continueAfter(preparing, runQuery);
     });
   }
 
-  protected override beginSnapshot(
-    meta: SnapshotMeta,
-    done: (failure: Error | null) => void,
-  ): void {
-    if (this.#options.wantsSnapshot?.(meta.index) ?? true) super.beginSnapshot(meta, done);
-    else done(new Error('the snapshot was declined by wantsSnapshot'));
+  takeSnapshot(meta: SnapshotMeta, done: (failure: Error | null) => void): void {
+    this.#queue.run(() => {
+      if (this.#options.wantsSnapshot?.(meta.index) ?? true) this.#direct.takeSnapshot(meta, done);
+      else done(new Error('the snapshot was declined by wantsSnapshot'));
+    });
   }
 
-  protected override handleSnapshotError(error: unknown): void {
-    const { onSnapshotError } = this.#options;
-    if (onSnapshotError === undefined) super.handleSnapshotError(error);
-    else onSnapshotError(error);
+  restore(meta: SnapshotMeta, done: (isRestored: boolean) => void): void {
+    this.#direct.restore(meta, (isRestored) => {
+      done(isRestored);
+      this.#options.onAdvanced?.();
+    });
+  }
+
+  stop(): void {
+    this.#direct.stop();
   }
 }
 

@@ -49,10 +49,12 @@ export interface StartOptions<Command, Query, Result>
     | 'lost'
     | 'alive'
     | 'measured'
-    | 'isLeaderless'
+    | 'needsLink'
   >;
   /** False while the node should not receive priority-based leadership transfers. Default: true. */
   readonly mayLead?: () => boolean;
+  /** Whether this node takes over leadership whenever it can. Default: whether it has a priority. */
+  readonly isPreferredLeader?: boolean;
   /** False for a message that must be dropped. Default: true. */
   readonly admits?: (message: PeerMessage<unknown, unknown>) => boolean;
   /** Called once the peer connection is open. The caller must close it, even if startup fails later. */
@@ -71,6 +73,7 @@ export async function startReplica<Command, Query, Result>(
     guard,
     links,
     mayLead = () => true,
+    isPreferredLeader = (options.settings?.priority ?? 0) > 0,
     admits = () => true,
     onConnected,
     onStopped,
@@ -94,7 +97,14 @@ export async function startReplica<Command, Query, Result>(
       lost: (peer) => replica?.notePeerLost(peer),
       alive: (peer) => replica?.notePeerAlive(peer),
       measured: (peer) => replica?.notePeerMeasured(peer),
-      isLeaderless: () => replica?.isLeaderless ?? false,
+      needsLink(peer, hasOtherLink) {
+        if (replica?.isLeaderless) return true;
+        const leader = replica?.leader ?? null;
+        // A node that leads, or would lead again, stays cut off, because each large write would stop the whole cluster.
+        if (leader === null || leader === node || isPreferredLeader) return false;
+        // A relay may carry large packets to the leader.
+        return peer !== leader || !hasOtherLink;
+      },
     });
     onConnected?.(connection);
   };

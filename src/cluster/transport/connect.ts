@@ -3,12 +3,12 @@
 import { messageOf } from '../../common/message-of.ts';
 import { randomIncarnation } from '../../raft/incarnation.ts';
 import { asNodeId, createRandom, type NodeId } from '../../raft/index.ts';
-import { DirectTransport, type DirectTransportOptions } from '../../replica/direct-transport.ts';
 import {
   type Clock,
   type LinkMeasures,
   type PeerMessage,
-  RelayingTransport,
+  parsePeerMessage,
+  Router,
 } from '../../replica/index.ts';
 import type { TypedFields } from '../../replica/relaying/packet-fields.ts';
 import type { Gate } from './gate.ts';
@@ -16,12 +16,12 @@ import { Lanes } from './lanes.ts';
 import { borrowing, type Links, type Network } from './network.ts';
 import {
   type BinaryFormat,
+  binaryPeerFormat,
   bytesOf,
   decodePacket,
   EntryEncoder,
   encodePacket,
   messageFields,
-  parseMessageFields,
 } from './packets.ts';
 
 export interface ConnectOptions<Command, Result> {
@@ -50,7 +50,7 @@ export interface ConnectOptions<Command, Result> {
   /** See `NetworkPlace`. */
   readonly alive: (peer: NodeId) => void;
   readonly measured: (peer: NodeId) => void;
-  readonly isLeaderless: () => boolean;
+  readonly needsLink: (peer: string, hasOtherLink: boolean) => boolean;
   readonly onMalformed: (from: string, reason: string) => void;
   /** Receives the out-of-band messages that another node has sent with `sendOutOfBand`. */
   readonly onOutOfBand?: (from: string, bytes: Uint8Array) => void;
@@ -65,6 +65,8 @@ export interface Connection<Command, Result> {
   readonly sendOutOfBand: (to: string, bytes: Uint8Array) => void;
   /** The measurements of the link with a node, if the network has any. */
   readonly measures: (node: string) => LinkMeasures | null;
+  /** A sentence for each peer that is running but cannot be connected to, with the reason. */
+  readonly rejections: () => readonly string[];
   /** Whether the network has an address for a node, running or not. */
   readonly hasAddress: (node: string) => boolean;
   readonly close: () => Promise<void>;
@@ -81,8 +83,7 @@ export async function connect<Command, Result>(
   const { guard, checkCommand, lost, alive, measured, onMalformed, onOutOfBand } = options;
   const random = createRandom(seed);
   const { incarnation = randomIncarnation(random) } = options;
-  let relaying: RelayingTransport<PeerMessage<Command, Result>, TypedFields> | null = null;
-  let direct: DirectTransport<PeerMessage<Command, Result>, TypedFields> | null = null;
+  let router: Router<TypedFields> | null = null;
   const measures = (peer: string): LinkMeasures | null => links.measures?.(peer) ?? null;
   const lanes = new Lanes({ id, clock, measures });
   const links: Links = (await network?.open({
@@ -94,7 +95,7 @@ export async function connect<Command, Result>(
     ...(guard && { gate: guard }),
     receive: borrowing((from, bytes) => {
       try {
-        (relaying ?? direct)?.receive(asNodeId(from), decodePacket(bytes));
+        router?.receive(asNodeId(from), decodePacket(bytes));
       } catch (error) {
         onMalformed(from, messageOf(error));
       }
@@ -104,64 +105,70 @@ export async function connect<Command, Result>(
       lost(asNodeId(peer));
     },
     alive(peer) {
-      relaying?.noteAlive(asNodeId(peer));
+      router?.noteAlive(asNodeId(peer));
       alive(asNodeId(peer));
     },
     measured: (peer) => measured(asNodeId(peer)),
-    isLeaderless: options.isLeaderless,
-    added: (peer) => relaying?.add(asNodeId(peer)),
+    needsLink: options.needsLink,
+    added: (peer) => router?.add(asNodeId(peer)),
     removed(peer) {
-      relaying?.remove(asNodeId(peer));
+      router?.remove(asNodeId(peer));
       measured(asNodeId(peer));
     },
   })) ?? { peers: [], send: () => {}, close: async () => {} };
   const entries = new EntryEncoder(format.command);
-  const wiring: DirectTransportOptions<PeerMessage<Command, Result>, TypedFields> = {
+  const parsers = binaryPeerFormat(format);
+  const deliver = (from: NodeId, fields: TypedFields): PeerMessage<Command, Result>[] => {
+    let message: PeerMessage<Command, Result>;
+    try {
+      if (fields.type === outOfBandType) {
+        onOutOfBand?.(from, Buffer.from(bytesOf(fields['bytes'], 'an out-of-band message')));
+        return [];
+      }
+      message = parsePeerMessage(from, id, fields, parsers);
+      if (message.kind === 'forwardRequest') checkCommand(message.command);
+    } catch (error) {
+      onMalformed(from, messageOf(error));
+      return [];
+    }
+    if (guard?.admits(message) === false) return [];
+    receive(message);
+    return [message];
+  };
+  const started: Router<TypedFields> = new Router({
+    id: asNodeId(id),
+    nodes: [id, ...links.peers].map(asNodeId),
+    clock,
+    incarnation,
+    isRelaying: options.relaying,
     sendOver(to, packet) {
       const bytes = encodePacket(packet);
       const lane = lanes.choose(to, packet, bytes.length);
       if (lane === null) return;
-      relaying?.noteBytes(to, bytes.length);
+      started.noteBytes(to, bytes.length);
       links.send(to, bytes, lane);
     },
-    encode: (message) => messageFields(message, format, entries),
-    decode(from, fields) {
-      try {
-        if (fields.type === outOfBandType) {
-          onOutOfBand?.(from, Buffer.from(bytesOf(fields['bytes'], 'an out-of-band message')));
-          return null;
-        }
-        const message = parseMessageFields(from, id, fields, format);
-        if (message.kind === 'forwardRequest') checkCommand(message.command);
-        return guard?.admits(message) === false ? null : message;
-      } catch (error) {
-        onMalformed(from, messageOf(error));
-        return null;
-      }
-    },
-    deliver: receive,
-  };
-  direct = new DirectTransport(wiring);
-  if (options.relaying) {
-    const nodes = [id, ...links.peers].map(asNodeId);
-    relaying = new RelayingTransport({
-      id: asNodeId(id),
-      nodes,
-      clock,
-      incarnation,
-      onLost: lost,
-      responseTimeoutMs: (peer) => measures(peer)?.responseTimeoutMs ?? 0,
-      ...wiring,
-    });
-  }
-  const transport = relaying ?? direct;
+    deliver,
+    onLost: lost,
+    responseTimeoutMs: (peer) => measures(peer)?.responseTimeoutMs ?? 0,
+  });
+  router = started;
   return {
-    transport,
-    sendOutOfBand: (to, bytes) => transport.carry(asNodeId(to), { type: outOfBandType, bytes }),
+    transport: {
+      send: (message) =>
+        started.send(message.to, messageFields(message, format, entries), [message], clock.now()),
+      reaches: (node) => started.reaches(node),
+    },
+    sendOutOfBand: (to, bytes) => started.carry(asNodeId(to), { type: outOfBandType, bytes }),
     measures,
+    rejections: () =>
+      links.peers.flatMap((peer) => {
+        const reason = links.rejection?.(peer);
+        return reason ? `the connection to ${peer} fails: ${reason}` : [];
+      }),
     hasAddress: (node) => node === id || links.peers.includes(node),
     close: async () => {
-      transport.stop();
+      started.stop();
       await links.close();
     },
   };

@@ -17,7 +17,7 @@ export interface GatedConnection {
   /** Sends an identity handshake. Called only after the peer has sent one. */
   tell(greeting: string): void;
   /** Rejects the peer, and closes the connection. */
-  refuse(reason: string): void;
+  refuse(rejection: Error): void;
   /** Called when the gate starts to allow messages on this connection. */
   onOpen(): void;
 }

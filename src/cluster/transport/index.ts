@@ -6,7 +6,7 @@ export type { Lane, Links, Network, NetworkPlace } from './network.ts';
 export type { BinaryFormat } from './packets.ts';
 export { isBinaryCommand, sessionFormat } from './session-format.ts';
 export { type DiscoveryOptions, type DiscoveryReply, discoverMembers } from './tcp/discovery.ts';
-export { ConnectionError, type ConnectionErrorCode, handshakeErrorOf } from './tcp/errors.ts';
+export { handshakeErrorOf, noCertificateError } from './tcp/errors.ts';
 export { parseAddress, plainScheme } from './tcp/hello.ts';
 export type { TcpNetworkOptions, TcpObserver, Verifier } from './tcp/options.ts';
 export { createClientVerifier } from './tcp/verify-clients.ts';

@@ -87,8 +87,7 @@ export class Lanes {
   #isTemporaryRoute(next: string, receiver: string | undefined): boolean {
     if (receiver === undefined) return true;
     const { clock, measures } = this.#options;
-    const sinceMs = this.#relayedSinceMs.get(receiver) ?? clock.now();
-    this.#relayedSinceMs.set(receiver, sinceMs);
+    const sinceMs = this.#relayedSinceMs.getOrInsert(receiver, clock.now());
     const first = measures(next);
     // A network without link measurements has no connection setup, so there is no direct link to wait for.
     if (first === null) return false;

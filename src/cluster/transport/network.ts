@@ -40,10 +40,11 @@ export interface NetworkPlace {
   /** `Links.measures` may have new measurements for this peer. */
   measured?(peer: string): void;
   /**
-   * Whether this node has failed to find a leader for several election timeouts. A network that keeps a partly working
-   * link closed should then open it, because the cluster may need that link.
+   * Whether a network should open a link that it keeps closed because it works only partly.
+   *
+   * @param hasOtherLink whether this node can send to any peer
    */
-  isLeaderless?(): boolean;
+  needsLink?(peer: string, hasOtherLink: boolean): boolean;
   /** The network has a new node, to which messages may be sent from now on. */
   added(peer: string): void;
   /** Called when a node is permanently removed from the network. */
@@ -70,6 +71,8 @@ export interface Links {
   send(to: string, message: Uint8Array, lane?: Lane): void;
   /** The measurements of the link with a peer; null if there are none yet. */
   measures?(peer: string): LinkMeasures | null;
+  /** Why the last attempt to connect to a peer failed although its port answered, such as a TLS error; otherwise null. */
+  rejection?(peer: string): string | null;
   /** Closes all connections. Resolves when the network no longer keeps the process alive. */
   close(): Promise<void>;
 }

@@ -3,15 +3,10 @@
 import { isUint8Array } from '../../common/realm.ts';
 import { SlabAllocator } from '../../common/slab-allocator.ts';
 import type { Entry } from '../../raft/index.ts';
-import { check, FieldFault } from '../../raft/parsing/fields.ts';
-import {
-  type Packet,
-  type PeerMessage,
-  type PeerMessageKind,
-  parsePeerMessage,
-  peerMessageKinds,
-} from '../../replica/index.ts';
+import { FieldFault } from '../../raft/parsing/fields.ts';
+import type { Packet, PeerMessage } from '../../replica/index.ts';
 import { fieldsOf } from '../../replica/message-fields.ts';
+import type { PeerFormat } from '../../replica/parse-peer-message.ts';
 import {
   packetFields,
   parsePacket,
@@ -96,33 +91,18 @@ export function messageFields<Command, Result>(
   return fields;
 }
 
-const kinds: ReadonlyMap<string, PeerMessageKind> = new Map(
-  peerMessageKinds.map((kind) => [kind, kind]),
-);
-
 /** Received commands are copied into slabs, because they stay in the log for a long time. */
 const commandMemory = new SlabAllocator();
 
-/**
- * Parses a peer message. All byte fields are copied, so the result does not alias the receive buffer.
- *
- * @throws Error saying what is wrong
- */
-export function parseMessageFields<Command, Result>(
-  from: string,
-  to: string,
-  fields: TypedFields,
+/** Parses commands, results and snapshot data. It copies all bytes, so that a message does not alias the receive buffer. */
+export function binaryPeerFormat<Command, Result>(
   format: BinaryFormat<Command, Result>,
-): PeerMessage<Command, Result> {
-  const kind = kinds.get(fields.type);
-  check(kind !== undefined, 'unknown message kind');
-  const message = parsePeerMessage(kind, from, to, fields, {
+): PeerFormat<Command, Result> {
+  return {
     parseCommand: (value) => format.command.decode(commandMemory.copy(bytesOf(value, 'a command'))),
     parseResult: (value) => format.result.decode(Buffer.from(bytesOf(value, 'a result'))),
-  });
-  return message.kind === 'snapshotRequest'
-    ? { ...message, data: Buffer.from(message.data) }
-    : message;
+    parseSnapshotData: (value) => Buffer.from(bytesOf(value, 'snapshot data')),
+  };
 }
 
 export function bytesOf(value: unknown, what: string): Uint8Array {

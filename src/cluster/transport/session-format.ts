@@ -10,6 +10,8 @@
  */
 
 import { readLeb128, writeLeb128 } from '../../common/leb128.ts';
+import { SlabAllocator } from '../../common/slab-allocator.ts';
+import { TransientMap } from '../../common/transient-map.ts';
 import type { SessionCommand, SessionResult } from '../../replica/index.ts';
 import type { BinaryFormat } from './packets.ts';
 
@@ -41,29 +43,35 @@ export function sessionFormat<Command, Result>(
   };
 }
 
-/** Smaller commands are cheaper to encode again than to cache. */
-const minCachedBytes = 2048;
+/** Smaller commands are cheaper to encode for each further peer than to keep. */
+const minKeptBytes = 2048;
 
 /** The size limit of the cache. It matches the amount of data that may be in flight to a follower. */
 const maxCacheBytes = 8 * 1024 * 1024;
 
-/** Caches the encodings of recent large commands, because the log and each peer need the same bytes. */
+/**
+ * Caches the encodings of recent commands, because the log needs the same bytes as the network. A small command is
+ * dropped at its first use.
+ */
 class EncodingCache<Command> {
-  readonly #encodings = new Map<Command, Uint8Array>();
+  readonly #encodings = new TransientMap<Command, Uint8Array>();
   #bytes = 0;
 
   get(command: Command): Uint8Array | undefined {
-    return this.#bytes === 0 ? undefined : this.#encodings.get(command);
+    const encoded = this.#encodings.get(command);
+    if (encoded === undefined || encoded.length >= minKeptBytes) return encoded;
+    this.#encodings.delete(command);
+    this.#bytes -= minKeptBytes;
+    return encoded;
   }
 
   add(command: Command, encoded: Uint8Array): Uint8Array {
-    if (encoded.length < minCachedBytes) return encoded;
     if (this.#bytes > maxCacheBytes) {
       this.#encodings.clear();
       this.#bytes = 0;
     }
     this.#encodings.set(command, encoded);
-    this.#bytes += encoded.length;
+    this.#bytes += Math.max(minKeptBytes, encoded.length);
     return encoded;
   }
 }
@@ -73,6 +81,9 @@ export const isBinaryCommand = (bytes: Uint8Array): boolean => bytes[0] === bina
 
 /** A scratch buffer for the tag and fields of the command that is being encoded. */
 const header = Buffer.alloc(64, binaryCommandTag);
+
+/** Slab-allocated, because `EncodingCache` may keep thousands of encodings. */
+const encodingMemory = new SlabAllocator();
 
 function encodeCommand<Command>(
   command: SessionCommand<Command>,
@@ -92,7 +103,7 @@ function encodeCommand<Command>(
     at = addField(at, fields.firstOpen, command.firstOpen);
   }
   header[at++] = 0;
-  const bytes = Buffer.allocUnsafe(at + rest.length);
+  const bytes = encodingMemory.take(at + rest.length);
   for (let byte = 0; byte < at; byte++) bytes[byte] = header[byte] as number;
   bytes.set(rest, at);
   return bytes;

@@ -193,7 +193,11 @@ export class TcpNetwork implements Network {
         onLost: () => endpoint.lost(to),
         onAlive: () => endpoint.alive?.(to),
         onMeasured: () => endpoint.measured?.(to),
-        isLeaderless: () => endpoint.isLeaderless?.() ?? false,
+        isNeeded: () =>
+          endpoint.needsLink?.(
+            to,
+            links.values().some((it) => it.isConnected),
+          ) ?? false,
       });
       links.set(to, link);
     };
@@ -220,6 +224,7 @@ export class TcpNetwork implements Network {
       },
       send: (to, message, lane = 'main') => links.get(to)?.send(message, lane),
       measures: (peer) => links.get(peer)?.meter.measures ?? null,
+      rejection: (peer) => links.get(peer)?.rejection ?? null,
       close: async () => {
         this.#open.delete(open);
         await Promise.all([...links.values()].map((link) => link.close()));

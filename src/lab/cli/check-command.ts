@@ -1,14 +1,16 @@
 /** `raftwright check`: checks a recorded history. */
 
 import { existsSync } from 'node:fs';
-import { basename, dirname, join } from 'node:path';
+import { basename, dirname, join, resolve } from 'node:path';
 import { exitStatus, UsageError } from '../../cli/exit-status.ts';
 import { parseFlags } from '../../cli/flags.ts';
 import { print } from '../../cli/print.ts';
 import { readTextFile, TextFileError } from '../../common/text-file.ts';
+import { importWorkload, isModulePath } from '../../maelstrom/workload-module.ts';
 import { MalformedHistory } from '../check/checker/index.ts';
 import { linKv } from '../check/workloads/lin-kv.ts';
 import type { WorkloadDefinition } from '../check/workloads/workload-definition.ts';
+import { customDefinition } from '../run/custom/definition.ts';
 import { checkRecordedHistory } from '../run/harness/check-run.ts';
 import { detectWorkload } from '../run/recorded/detect-workload.ts';
 import { RunFiles } from '../run/recorded/files.ts';
@@ -33,6 +35,8 @@ docs/testing/harness.md describes the formats and what is checked for each workl
 
   -w, --workload NAME             the workload of the history; default: the one in results.json in
                                   the same directory, or else detected from the operations
+  -w, --workload FILE             the module of your own workload. The history must be in the
+                                  directory of its run
       --consistency-models NAMES  also check these models, as raftwright test does; default: those
                                   in results.json
 
@@ -41,14 +45,12 @@ Only for lin-kv:
       --initial-value VALUE       the value of every key at the start, such as 0; default: no value
       --ignore-nil-reads          ignore reads that returned nil (null), as Knossos does; default:
                                   such a read found no value
-      --strict                    has no effect: errors 20 (key does not exist) and 22 (another
-                                  value) are always checked, although Maelstrom ignores them
 
 Exit status: 0 valid, 1 invalid, 2 unknown (also when no operation ended ok), 254 the file cannot be
 read as a history.
 `;
 
-export function checkCommand(args: readonly string[]): number {
+export function checkCommand(args: readonly string[]): number | Promise<number> {
   const { values, positionals } = parseFlags({
     args: [...args],
     allowPositionals: true,
@@ -70,20 +72,28 @@ export function checkCommand(args: readonly string[]): number {
   const history = readHistoryText(file);
   const { text } = history;
   const results = readSiblingResults(file, values.workload !== undefined);
-  const workloadName = values.workload ?? results?.options?.workload;
-  const workload = workloadName === undefined ? detectWorkload(text) : parseWorkload(workloadName);
-  const requestedModels = parseConsistencyModels(values['consistency-models'], workload);
-  if (workload !== linKv && (values['initial-value'] ?? values['ignore-nil-reads'])) {
-    throw new UsageError(`--initial-value and --ignore-nil-reads apply only to ${linKv.name}`);
-  }
-  try {
-    return workload === linKv
-      ? checkRegisters(text, values)
-      : checkWorkloadHistory(workload, history, { results, requestedModels });
-  } catch (error) {
-    if (!(error instanceof MalformedHistory)) throw error;
-    throw new UsageError(`${file} is not a history of ${workload.name}: ${error.message}`);
-  }
+  const check = (workload: WorkloadDefinition): number => {
+    const requestedModels = parseConsistencyModels(values['consistency-models'], workload);
+    if (workload !== linKv && (values['initial-value'] ?? values['ignore-nil-reads'])) {
+      throw new UsageError(`--initial-value and --ignore-nil-reads apply only to ${linKv.name}`);
+    }
+    const settings = { results, requestedModels, directory: dirname(file) };
+    try {
+      return workload === linKv
+        ? checkRegisters(text, values)
+        : checkWorkloadHistory(workload, history, settings);
+    } catch (error) {
+      if (!(error instanceof MalformedHistory)) throw error;
+      throw new UsageError(`${file} is not a history of ${workload.name}: ${error.message}`);
+    }
+  };
+  if (values.workload !== undefined && isModulePath(values.workload))
+    return importWorkload(resolve(values.workload)).then(customDefinition).then(check);
+  // A file of results never decides which code runs.
+  if (values.workload === undefined && results?.requestTypes)
+    throw new UsageError(`${file} is from your own workload: name its module with --workload FILE`);
+  const name = values.workload ?? results?.options?.workload;
+  return check(name === undefined ? detectWorkload(text) : parseWorkload(name));
 }
 
 /** Reads a history file. If the file is a Jepsen log, rebuilds the history from the log and prints a note. */
@@ -130,17 +140,18 @@ function readSiblingResults(file: string, isWorkloadKnown: boolean): HarnessResu
 interface CheckSettings {
   readonly results: HarnessResults | null;
   readonly requestedModels: readonly string[];
+  readonly directory: string;
 }
 
 function checkWorkloadHistory(
   workload: WorkloadDefinition,
   history: HistoryText,
-  { results, requestedModels }: CheckSettings,
+  { results, requestedModels, directory }: CheckSettings,
 ): number {
   const { events, lines, clients } = parseHistoryText(history, workload.functions);
   const { nodes = [], concurrency = 1, consistencyModels = [] } = results?.options ?? {};
   const models = requestedModels.length > 0 ? requestedModels : consistencyModels;
-  const context = { nodes, concurrency, consistencyModels: models };
+  const context = { nodes, concurrency, consistencyModels: models, directory };
   const { verdict, reasons, figures } = checkRecordedHistory(workload, events, context, lines);
   const claim = workload.claim(context);
   const verdictLine = verdict === 'valid' ? `Valid: ${claim}.` : `${workload.name}: ${verdict}.`;

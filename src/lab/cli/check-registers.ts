@@ -21,7 +21,6 @@ import { noSuccessReason } from '../run/harness/check-run.ts';
 import { describeClients } from './describe-clients.ts';
 
 export const registerFlagDefinitions = {
-  strict: { type: 'boolean', default: false },
   'initial-value': { type: 'string' },
   'ignore-nil-reads': { type: 'boolean', default: false },
 } as const;

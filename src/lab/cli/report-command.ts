@@ -5,25 +5,30 @@ import { basename, dirname, join } from 'node:path';
 import { exitStatus, orUsageError, UsageError } from '../../cli/exit-status.ts';
 import { parseFlags } from '../../cli/flags.ts';
 import { print } from '../../cli/print.ts';
+import { table } from '../../cli/table.ts';
 import { messageOf } from '../../common/message-of.ts';
 import { samplesFolder } from '../../observe/samples/sample.ts';
+import { TraceError } from '../../observe/trace/index.ts';
 import { makeDirectories } from '../../persistence/disk/make-directories.ts';
 import { plural } from '../model/counts.ts';
 import { RunFiles, storeCallsName } from '../run/recorded/files.ts';
 import { type FoundRun, findRun } from '../run/recorded/find-run.ts';
 import { isHarnessRun, readHarnessRun } from '../run/recorded/harness-run.ts';
-import { readMaelstromRun } from '../run/recorded/maelstrom-run.ts';
+import { noDiagramNote, readMaelstromRun } from '../run/recorded/maelstrom-run.ts';
 import { RunFileError } from '../run/recorded/run-file-error.ts';
 import { samplesAsOpenMetrics } from '../run/recorded/samples-openmetrics.ts';
+import { readScrapes } from '../run/recorded/scrapes-openmetrics.ts';
+import { compareRuns } from '../show/runs/compare-runs.ts';
 import type { RunRecord } from '../show/runs/run-record.ts';
 import { writeRunPages } from '../show/runs/write-run-pages.ts';
 import { describeInvariants } from './test-summary.ts';
 
 export const reportHelp = `Usage: raftwright report DIR [--output DIR] [--openmetrics FILE]
+       raftwright report DIR DIR
 
 Regenerates a run's HTML pages from the files in its directory: report.html; diagram.html, if
 there is a trace; and counterexample.html, if a lin-kv history is not linearizable. docs/testing/reports.md
-says how to read them.
+says how to read them. With two directories, it writes nothing, and prints the runs side by side.
 
 DIR is the directory of a run of raftwright test, such as store/latest, with history.jsonl,
 results.json, trace.jsonl and trace/; or of a run of Maelstrom, of any workload, with history.edn,
@@ -37,7 +42,7 @@ the metrics that the nodes wrote to node-metrics/.
                           promtool tsdb create-blocks-from openmetrics. See monitoring/README.md
 
 Exit status: 0 valid, 1 invalid, 2 unknown (the pages are written in all three cases); 254 the
-directory contains no run, or a file in it is malformed.
+directory contains no run, or a file in it is malformed. A comparison exits with 0 or 254.
 `;
 
 export function reportCommand(args: readonly string[]): number {
@@ -55,8 +60,15 @@ export function reportCommand(args: readonly string[]): number {
     return exitStatus.valid;
   }
   const [directory] = positionals;
-  if (directory === undefined || positionals.length > 1) {
-    throw new UsageError('report requires exactly one directory; see raftwright report --help');
+  if (directory === undefined || positionals.length > 2) {
+    throw new UsageError('report requires one directory, or two; see raftwright report --help');
+  }
+  if (positionals.length === 2) {
+    if (values.output !== undefined || values.openmetrics !== undefined)
+      throw new UsageError('--output and --openmetrics require a single directory');
+    const runs = positionals.map((path) => readRun(path).run);
+    for (const line of table([['', ...positionals], ...compareRuns(runs)])) print(line);
+    return exitStatus.valid;
   }
   if (values.openmetrics === '') throw new UsageError('--openmetrics requires a file path');
   const { found, run } = readRun(directory);
@@ -72,6 +84,7 @@ export function reportCommand(args: readonly string[]): number {
   for (const reason of run.reasons) print(reason);
   for (const line of describeInvariants(run.traced?.invariants ?? null, output)) print(line);
   for (const name of writePages(output, run)) print(join(output, name));
+  if (run.omitted.includes(noDiagramNote) && run.samples?.byNode.size) print(noDiagramNote);
   if (values.openmetrics !== undefined) exportSamples(run, found.directory, values.openmetrics);
   print(`\n${run.verdict.toUpperCase()}: ${run.statistics.all.invoked} operations`);
   return exitStatus[run.verdict];
@@ -88,7 +101,9 @@ function exportSamples({ samples }: RunRecord, directory: string, path: string):
     const file = openSync(path, 'w');
     try {
       const run = basename(realpathSync(directory));
-      for (const text of samplesAsOpenMetrics(samples.byNode, run)) writeFileSync(file, text);
+      const scrapesOf = (node: string) => readScrapes(new RunFiles(directory), node);
+      for (const text of samplesAsOpenMetrics(samples.byNode, run, scrapesOf))
+        writeFileSync(file, text);
     } finally {
       closeSync(file);
     }
@@ -110,7 +125,7 @@ function readRun(path: string): { readonly found: FoundRun; readonly run: RunRec
     }
     return { found, run: isHarnessRun(files) ? readHarnessRun(files) : readMaelstromRun(files) };
   } catch (error) {
-    if (!(error instanceof RunFileError)) throw error;
+    if (!(error instanceof RunFileError || error instanceof TraceError)) throw error;
     throw new UsageError(error.message);
   }
 }

@@ -42,10 +42,12 @@ export function scenarioCommand(args: readonly string[]): number {
   if (trace !== undefined && positionals.length > 1) {
     throw new UsageError('--trace takes a single script');
   }
-  const isValid = positionals
-    .map((file) => runScript(file, trace ?? null))
-    .every((isAsExpected) => isAsExpected);
-  return isValid ? exitStatus.valid : exitStatus.invalid;
+  const failed = positionals.filter((file) => !runScript(file, trace ?? null));
+  if (positionals.length > 1) {
+    const heading = `\n${failed.length} of ${positionals.length} scripts failed.`;
+    process.stdout.write(`${[heading, ...failed].join('\n')}\n`);
+  }
+  return failed.length === 0 ? exitStatus.valid : exitStatus.invalid;
 }
 
 /** Runs one scenario script and prints its trace. Returns whether all expectations and invariants held. */

@@ -121,7 +121,7 @@ async function runOne(flags: SimulateFlags): Promise<SeedResult> {
   const { from: seed, changes, options, trace, hasPages, store } = flags;
   const task = { seed, changes, options };
   const run = async (writer: TraceWriter | null): Promise<SeedResult> => {
-    if (!hasPages) return runSeed(task, writer && ((event) => writer.write(event)));
+    if (!hasPages) return runSeed(task, writer ? (event) => writer.write(event) : undefined);
     const { result, links } = await runWithPages(task, store, writer);
     for (const { label, href } of links) print(`${label}: ${join(store, 'simulation', href)}`);
     return result;

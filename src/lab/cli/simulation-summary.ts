@@ -120,10 +120,11 @@ export class SimulationSummary {
     this.#failures.push(result);
     const { seed, violation } = result;
     if (violation === null) return;
-    const { net, rule, node, timeMs, detail } = violation;
+    const { net, rule, node, timeMs, detail, stack } = violation;
     const where = `${node === null ? '' : `${node}, `}${(timeMs / 1000).toFixed(3)} s`;
     const [firstLine = ''] = detail.split('\n');
     this.#print(`seed ${seed} INVALID: ${net}: ${rule} (${where}) ${firstLine.slice(0, 300)}`);
+    for (const frame of stack?.match(/^ +at .*/gm) ?? []) this.#print(frame);
     const directory = join(this.#options.store, 'simulation');
     makeDirectories(directory);
     const file = join(directory, `seed-${seed}.json`);

@@ -5,15 +5,19 @@
 
 import { randomInt } from 'node:crypto';
 import { accessSync, constants, realpathSync, statSync } from 'node:fs';
+import { resolve } from 'node:path';
 import { exitStatus, orUsageError, UsageError } from '../../cli/exit-status.ts';
 import { choiceFlag, integerFlag, numberFlag, parseFlags } from '../../cli/flags.ts';
 import { print } from '../../cli/print.ts';
 import { shellQuote } from '../../common/shell-quote.ts';
+import { importWorkload, isModulePath } from '../../maelstrom/workload-module.ts';
 import { FileSink } from '../../observe/trace/index.ts';
 import { workloads } from '../check/workloads/index.ts';
 import { topologyNames } from '../check/workloads/topology.ts';
+import type { WorkloadDefinition } from '../check/workloads/workload-definition.ts';
 import { type FaultKind, faultKinds } from '../model/faults/nemesis.ts';
 import { latencyDistributions } from '../model/network/latency.ts';
+import { customDefinition } from '../run/custom/definition.ts';
 import { AbortedRun, runHarness } from '../run/harness/harness.ts';
 import type { HarnessOptions } from '../run/harness/harness-options.ts';
 import { maxDrawnNodes } from '../show/runs/traced-cluster.ts';
@@ -33,6 +37,7 @@ each workload.
 
   -w, --workload NAME         one of these; default lin-kv
 ${workloadList()}
+  -w, --workload FILE         a .ts or .js module with your own: docs/maelstrom/machines.md
       --bin FILE              the node program: a path, or a name in PATH
       --node-count N          number of nodes, named n0 … n<N-1>; default: n1 … n5
       --nodes NAMES           names of the nodes, separated by commas
@@ -108,7 +113,11 @@ const isStoreTest = (args: readonly string[]): boolean =>
 
 export async function testCommand(args: readonly string[]): Promise<number> {
   if (isStoreTest(args)) return runRig('test -w store', args);
-  const { options, testCount, isHelp } = parseTestFlags(args, print);
+  const { options, testCount, isHelp } = parseTestFlags(
+    args,
+    print,
+    await loadCustomWorkload(args),
+  );
   if (isHelp) {
     process.stdout.write(testHelp);
     return exitStatus.valid;
@@ -121,6 +130,21 @@ export async function testCommand(args: readonly string[]): Promise<number> {
     if (status !== exitStatus.valid || run + 1 === testCount) return status;
   }
 }
+
+/** Returns undefined unless `--workload` names a file. */
+async function loadCustomWorkload(
+  args: readonly string[],
+): Promise<WorkloadDefinition | undefined> {
+  const { workload: path } = parseOwnFlags(ownArgsOf(args)).values;
+  if (!isModulePath(path)) return undefined;
+  const custom = await importWorkload(resolve(path));
+  if (typeof custom.generate !== 'function')
+    throw new UsageError(`the workload in ${path} has no function "generate", which a test needs`);
+  return customDefinition(custom);
+}
+
+const ownArgsOf = (args: readonly string[]): readonly string[] =>
+  args.includes('--') ? args.slice(0, args.indexOf('--')) : args;
 
 function checkPlayFlags(
   { workload, faults, isolateLeader, nodes }: HarnessOptions,
@@ -181,9 +205,9 @@ const flagDefinitions = {
 export function parseTestFlags(
   args: readonly string[],
   print: (line: string) => void,
+  custom?: WorkloadDefinition,
 ): { options: HarnessOptions; testCount: number; isHelp: boolean } {
-  const separator = args.indexOf('--');
-  const ownArgs = separator < 0 ? args : args.slice(0, separator);
+  const ownArgs = ownArgsOf(args);
   const { values, positionals } = parseOwnFlags(ownArgs);
   if (positionals.length > 0) {
     const words = positionals.join(' ');
@@ -201,9 +225,9 @@ export function parseTestFlags(
     isHelp: values.help,
     testCount: integerFlag('test-count', values['test-count'], 1, 1_000_000),
     options: {
-      ...parseWorkloadFlags(values, nodes.length),
+      ...parseWorkloadFlags(values, nodes.length, custom),
       bin: values.help ? '' : parseBin(values.bin),
-      args: [...positionals, ...(separator < 0 ? [] : args.slice(separator + 1))],
+      args: [...positionals, ...args.slice(ownArgs.length + 1)],
       nodes,
       timeLimitSeconds: numberFlag(
         'time-limit',

@@ -82,7 +82,8 @@ export function printResult(
   if (result.verdict === 'valid' && result.invariants?.violations.length) {
     print('WARNING: the nodes violated Raft’s invariants (see above), although no client noticed.');
   } else if (result.verdict === 'valid' && (result.invariants ?? result.unknownFormat) !== null) {
-    print(describeGrader(bin, result.invariants?.isCourseFormat === true));
+    const format = result.invariants?.format;
+    if (format !== 'own') print(describeGrader(bin, format === 'course'));
   }
   if (result.verdict === 'valid') for (const line of describeUnavailability(result)) print(line);
   print(verdictLine(result, 'above'));

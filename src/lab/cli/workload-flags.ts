@@ -37,8 +37,8 @@ type WorkloadFlags = Pick<
 export function parseWorkloadFlags(
   values: FlagValues<typeof workloadFlagDefinitions>,
   nodeCount: number,
+  workload: WorkloadDefinition = parseWorkload(values.workload),
 ): WorkloadFlags {
-  const workload = parseWorkload(values.workload);
   const defaults = defaultWorkloadOptions;
   const count = (name: 'key-count' | 'max-txn-length' | 'max-writes-per-key', fallback: number) => {
     const text = values[name];
@@ -69,7 +69,7 @@ export function parseWorkload(name: string): WorkloadDefinition {
   const workload = findWorkload(normalized) ?? findWorkload(`txn-${normalized}`);
   if (workload !== undefined) return workload;
   const known = workloads.map((it) => it.name).join(', ');
-  throw new UsageError(`--workload must be one of ${known}: ${name}`);
+  throw new UsageError(`--workload must be one of ${known}, or a .ts or .js file: ${name}`);
 }
 
 /** Defaults to the smallest concurrency that the workload supports and that gives every node a client. */

@@ -31,6 +31,8 @@ export interface ControlClientOptions {
   readonly retransmitTimeoutMs: (node: string) => number;
   readonly status: () => RaftStatus;
   readonly reaches: (node: string) => boolean;
+  /** See `Connection.rejections`. */
+  readonly rejections: () => readonly string[];
   readonly send: (to: string, message: ControlMessage) => void;
   /** Executes a request on this node. */
   readonly execute: (request: ControlRequest) => Promise<Failure | null>;
@@ -119,7 +121,8 @@ export class ControlClient {
       pending.attempt = 'here';
       void execute(pending.request).then((failure) => this.#onAttemptEnded(pending, failure));
     } else if (nowMs - pending.startedMs >= timeoutMs()) {
-      this.#settle(pending, failed('noLeader', false, explainRejection('noLeader', status())));
+      const what = explainRejection('noLeader', status(), this.#options.rejections());
+      this.#settle(pending, failed('noLeader', false, what));
     } else if (leader !== null && reaches(leader)) {
       pending.attempt = {
         number: this.#nextNumber++,

@@ -48,7 +48,10 @@ export function encodeControl({ incarnation, ...fields }: ControlMessage): Uint8
 export function parseControl(bytes: Uint8Array): ControlMessage {
   const text = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength).toString();
   const fields = object(JSON.parse(text), 'a control message');
-  const attempt = { incarnation: count(fields, 'life'), number: count(fields, 'number') };
+  const attempt = {
+    incarnation: count(fields['life'], 'life'),
+    number: count(fields['number'], 'number'),
+  };
   const { kind } = fields;
   if (kind === 'working') return { kind, ...attempt };
   if (kind === 'ended') {
@@ -60,8 +63,8 @@ export function parseControl(bytes: Uint8Array): ControlMessage {
   return {
     kind,
     ...attempt,
-    term: count(fields, 'term'),
-    oldest: count(fields, 'oldest'),
+    term: count(fields['term'], 'term'),
+    oldest: count(fields['oldest'], 'oldest'),
     request,
   };
 }

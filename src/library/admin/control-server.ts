@@ -56,8 +56,10 @@ export class ControlServer {
   }
 
   #requesterOf(name: string): Requester {
-    const requester = this.#requesters.get(name) ?? { oldest: 0, outcomes: new Map() };
-    this.#requesters.set(name, requester);
+    const requester = this.#requesters.getOrInsertComputed(name, () => ({
+      oldest: 0,
+      outcomes: new Map(),
+    }));
     return requester;
   }
 

@@ -22,6 +22,8 @@ export interface ControlsOptions extends LeaderControlsOptions {
   /** The node's incarnation ID, which changes at each start. */
   readonly incarnation: number;
   readonly reaches: (node: string) => boolean;
+  /** See `Connection.rejections`. */
+  readonly rejections: () => readonly string[];
   /** Sends a control message to another node. Delivery is not guaranteed. */
   readonly sendBytes: (to: string, bytes: Uint8Array) => void;
   /** The failure that stopped this node, or null. */

@@ -69,8 +69,8 @@ export function parseHeader(
     const fields = object(JSON.parse(prefix.toString('utf8', lineEnd + 1, end)), 'a header');
     const { cluster } = fields;
     const header = {
-      machineVersion: count(fields, 'machineVersion'),
-      index: count(fields, 'index'),
+      machineVersion: count(fields['machineVersion'], 'machineVersion'),
+      index: count(fields['index'], 'index'),
       cluster: String(cluster),
     };
     return { header, bytes: end + 1 };

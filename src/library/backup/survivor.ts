@@ -6,7 +6,7 @@
  * dropping them could lose acknowledged commands.
  */
 
-import { createHash } from 'node:crypto';
+import { hash } from 'node:crypto';
 import { join, resolve, sep } from 'node:path';
 import { examineState } from '../../cluster/identity/index.ts';
 import { partsOf } from '../../cluster/replica/files-format.ts';
@@ -112,7 +112,7 @@ export async function replaySurvivor(
     const committed = await committedIndexOf(disk, replay);
     return {
       usedVersion: machine.registry.usedVersion,
-      hash: createHash('sha256').update(`${identity.store} ${last.term} ${last.index}`).digest(),
+      hash: hash('sha256', `${identity.store} ${last.term} ${last.index}`, 'buffer'),
       report:
         `recovered from ${path}, the directory of node ${identity.node}, whose log ends at index ${last.index} in ` +
         `term ${last.term}. All commands up to index ${committed} are included. After that index, ` +

@@ -56,8 +56,8 @@ export function parseInternalCommand(text: Text): InternalCommand {
   }
   check(isName(node), 'node must be a node name');
   check(isDigest(digest), 'digest must be an array of integer triples');
-  if (kind === 'results') return { kind, node, index: count(fields, 'index'), digest };
-  const version = count(fields, 'version');
+  if (kind === 'results') return { kind, node, index: count(fields['index'], 'index'), digest };
+  const version = count(fields['version'], 'version');
   if (kind === 'version') {
     check(
       initialState === null || typeof initialState === 'string',
@@ -70,11 +70,13 @@ export function parseInternalCommand(text: Text): InternalCommand {
   check(isFingerprint(state), 'a fingerprint must be two integers');
   const isRestored = fields['isRestored'] === true;
   const resultProperties =
-    (fields['resultProperties'] ?? null) === null ? null : count(fields, 'resultProperties');
+    (fields['resultProperties'] ?? null) === null
+      ? null
+      : count(fields['resultProperties'], 'resultProperties');
   const shape = Number.isInteger(fields['shape']) ? Number(fields['shape']) : null;
   const report = { version, hash, state, digest, shape, resultProperties, isRestored };
   const origin = fields['results'] ? { predatesResults: true as const } : {};
-  return { kind, node, index: count(fields, 'index'), ...report, ...origin };
+  return { kind, node, index: count(fields['index'], 'index'), ...report, ...origin };
 }
 
 function isIntegers(value: unknown, length: number): boolean {

@@ -118,6 +118,7 @@ export async function startNodeOn<Command, Query, Result, Snapshot>(
     formats,
     answer: (query) => machine.queryLocal(query),
     warnings: () => warnings.messages,
+    rejections: () => supervisor.incarnation?.connection?.rejections() ?? [],
     corruption: () => reports.current,
     timeoutMs: options.timeoutMs,
     maxCommandBytes: options.maxCommandBytes ?? defaultMaxCommandBytes,
@@ -164,6 +165,7 @@ function createAdminServices<Query>(
       haltReason: () => ending.reason,
       changeMembership: (...change) =>
         (supervisor.incarnation?.guard ?? replica).changeMembership(...change),
+      rejections: () => connection()?.rejections() ?? [],
       hasAddress: (node) => connection()?.hasAddress(node) ?? false,
       reaches: (node) => connection()?.transport.reaches(asNodeId(node)) ?? false,
       sendBytes: (to, bytes) => connection()?.sendOutOfBand(to, bytes),

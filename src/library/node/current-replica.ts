@@ -13,7 +13,7 @@ import type {
   Operation,
   Outcome,
 } from '../../replica/index.ts';
-import type { Text } from '../machine/text.ts';
+import { type Text, textBytes } from '../machine/text.ts';
 import type { QueryRequest } from '../machine/text-machine.ts';
 import type { TimeLimits } from './time-limits.ts';
 
@@ -77,7 +77,7 @@ export class CurrentReplica<Query> {
     for (const wake of this.#waiting) wake();
   }
 
-  /** Like `Replica.submit`, for an operation that began at `startMs`. Calls `done` once. */
+  /** Like `ClusterReplica.submit`, for an operation that began at `startMs`. Calls `done` once. */
   submit(
     operation: Operation<Text, QueryRequest<Query>>,
     limits: TimeLimits,
@@ -85,26 +85,26 @@ export class CurrentReplica<Query> {
     done: (outcome: Outcome<Text>) => void,
   ): void {
     const { clock, hasDiverged } = this.#options;
-    const usedMs = clock.now() - startMs;
-    const timeoutMs = limits.timeoutMs - usedMs;
+    const deadlineMs = startMs + limits.timeoutMs;
     const replica = this.#replica;
     if (replica === null || hasDiverged()) {
       if (this.#lastStatus.haltReason !== null) return done({ kind: 'refused', reason: 'stopped' });
-      return void this.#waitForReplica(timeoutMs).then((isInTime) =>
+      return void this.#waitForReplica(deadlineMs - clock.now()).then((isInTime) =>
         isInTime ? this.submit(operation, limits, startMs, done) : done(unavailable),
       );
     }
-    void replica
-      .submit(operation, timeoutMs, undefined, limits.limitMs - usedMs)
-      .then((outcome) => {
-        // Check again: while the query waited, the node may have applied entries that prove its state has diverged.
-        const isDisputed = operation.kind === 'query' && outcome.kind === 'done' && hasDiverged();
-        const isRetired = replica !== this.#replica && isStoppedOutcome(outcome);
-        if (!isDisputed && !isRetired) done(outcome);
-        // Only the replica was stopped, not the node. Report a timeout, because the result will never arrive.
-        else if (outcome.kind === 'unknown') done({ kind: 'unknown', reason: 'timedOut' });
-        else this.submit(operation, limits, startMs, done);
-      });
+    const settle = (outcome: Outcome<Text>): void => {
+      // Check again: while the query waited, the node may have applied entries that prove its state has diverged.
+      const isDisputed = operation.kind === 'query' && outcome.kind === 'done' && hasDiverged();
+      const isRetired = replica !== this.#replica && isStoppedOutcome(outcome);
+      if (!isDisputed && !isRetired) done(outcome);
+      // Only the replica was stopped, not the node. Report a timeout, because the result will never arrive.
+      else if (outcome.kind === 'unknown') done({ kind: 'unknown', reason: 'timedOut' });
+      else this.submit(operation, limits, startMs, done);
+    };
+    const bytes = operation.kind === 'command' ? textBytes(operation.command) : 0;
+    const latestMs = Math.max(deadlineMs, startMs + limits.limitMs);
+    replica.dispatch({ operation, bytes, deadlineMs, latestMs, settle }, startMs);
   }
 
   /** Resolves with false if `wake` is not called within this time. */

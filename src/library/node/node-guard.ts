@@ -24,7 +24,7 @@ export function createGuard(
     ...options,
     node: id,
     initialNodes: isJoining ? [] : nodes,
-    rejoinsAs: rejoinAs ?? null,
+    mayRejoin: rejoinAs !== undefined,
     onChange(admissionStatus) {
       observer?.onStanding?.(admissionStatus);
       if (admissionStatus.kind === 'lost' && guard.isSoleVoterLeader) halt(admissionStatus.reason);

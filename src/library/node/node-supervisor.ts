@@ -285,14 +285,13 @@ export class NodeSupervisor<Query> {
 
   /**
    * Combines the metrics observer and the application's observer for a replica. A halted replica is reported only if
-   * the whole node stops. `CommandEvents` reports restored snapshots, and `Operations` reports outcomes.
+   * the whole node stops. `CommandEvents` reports restored snapshots.
    */
   #observer(): Observer {
     const { node, instruments } = this.#options;
     const {
       onHalted: _,
       onSnapshotRestored: __,
-      onAnswered: ___,
       ...rest
     } = joinObservers(instruments.observer, node.observer ?? {}, {
       onRoleChange: (change) => {

@@ -1,5 +1,6 @@
 /** Admits the application's commands and queries, counts them while they are pending, and reports their outcomes. */
 
+import { addAbortListener } from 'node:events';
 import { PendingCount } from '../../cluster/replica/pending-count.ts';
 import type { Clock, Observer, Operation, Outcome, RefusedReason } from '../../replica/index.ts';
 import type { Text } from '../machine/text.ts';
@@ -33,15 +34,25 @@ export class Operations<Query> {
     this.#queries = new QueryBatches({ clock, replica, answer });
   }
 
-  /** Executes an operation within its time limits. The promise never rejects. */
+  /**
+   * Executes an operation within its time limits. The promise never rejects.
+   *
+   * @param signal resolves the promise early. The operation goes on, and counts as pending until it ends
+   */
   submit(
     operation: Operation<Text, QueryRequest<Query>>,
     limits: TimeLimits,
+    signal?: AbortSignal,
   ): Promise<Outcome<Text>> {
     const { clock, replica, machine } = this.#options;
     const startMs = clock.now();
     return new Promise((resolve) => {
+      if (signal?.aborted) return resolve({ kind: 'refused', reason: 'aborted' });
+      const kind = operation.kind === 'command' ? 'unknown' : 'refused';
+      const listener =
+        signal && addAbortListener(signal, () => resolve({ kind, reason: 'aborted' }));
       const done = (outcome: Outcome<Text>): void => {
+        listener?.[Symbol.dispose]();
         resolve(outcome);
         this.pending.end();
         this.#report(operation.kind, outcome, startMs);

@@ -85,7 +85,9 @@ export class QueryBatches<Query> {
       this.uncounted -= count - 1;
       for (let at = 0; at < count; at++)
         batch[at]?.done(
-          outcome.kind === 'done' ? { ...outcome, result: results[at] as Text } : outcome,
+          outcome.kind === 'done'
+            ? { kind: 'done', result: results[at] as Text, index: outcome.index }
+            : outcome,
         );
       if (count < batch.length) this.#submitAll(batch.slice(count), limits, startMs);
     };

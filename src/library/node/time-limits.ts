@@ -3,7 +3,7 @@
 import type { Replica } from '../../replica/index.ts';
 import { defaultTimeoutMs } from '../node-options.ts';
 
-/** The time limits of an operation: see `Replica.submit`. */
+/** The time limits of an operation: see `ClusterReplica.submit`. */
 export interface TimeLimits {
   readonly timeoutMs: number;
   readonly limitMs: number;

@@ -24,7 +24,7 @@ export async function repairRequesterOf(
     name: clusterOnNetwork(node),
     survivingIdentity,
     run,
-    voters: rejoinAs === 'learner' ? others : [id, ...others],
+    voters: [id, ...others],
     isSupported: directory.isRepairable && (isTcp || cluster !== null),
     isIdentified: identity
       ? identity.node === id && identity.cluster === clusterOf(node)

@@ -4,51 +4,35 @@
  */
 
 import { optimizeEarlyIfSmall } from '../../cli/early-optimization.ts';
+import { exitStatus, UsageError } from '../../cli/exit-status.ts';
 import { MaelstromNode } from '../node.ts';
-import { Deadlines } from '../quirks/deadlines.ts';
-import { holdInitReply } from '../quirks/init-reply.ts';
-import { findTestRun } from '../quirks/test-run.ts';
-import { ReplicatedMachine } from '../replicated-machine.ts';
-import { handleRequests } from '../requests.ts';
+import { serveWorkload } from '../serve-workload.ts';
 import { loadWorkload } from '../workloads/index.ts';
-import { type NodeFlags, type NodeProgram, runWithFlags } from './node-flags.ts';
-import { withLogging } from './node-logging.ts';
-import { openStore } from './node-store.ts';
-import { createMetrics } from './watching/create-metrics.ts';
+import { type NodeProgram, type ProgramFlags, parseProgramFlags } from './program-flags.ts';
 
-export function main(program: NodeProgram, args: readonly string[]): Promise<void> {
-  return runWithFlags(program, args, serve);
+export async function main(program: NodeProgram, args: readonly string[]): Promise<void> {
+  try {
+    const flags = parseProgramFlags(program, args);
+    if (typeof flags === 'string') process.stdout.write(flags);
+    else await serve(flags);
+  } catch (error) {
+    if (!(error instanceof UsageError)) throw error;
+    process.stderr.write(`${program}: ${error.message}\n`);
+    process.exitCode = exitStatus.usage;
+  }
 }
 
-async function serve(flags: NodeFlags): Promise<void> {
-  const workload = await loadWorkload(flags.machine);
-  const { seed, leaseReads, snapshotEntries, requestTimeoutMs } = flags;
-  const run = findTestRun();
-  const isUnderMaelstrom = run.launcher !== null;
-  const deadlines = new Deadlines(workload.name, { requestTimeoutMs, isUnderMaelstrom });
-  const metrics = await createMetrics(flags, workload, run);
-
+async function serve({ machine, args }: ProgramFlags): Promise<void> {
   // The JSON loop on stdin and stdout.
-  const node = new MaelstromNode({ observer: metrics.node, maxDrainMs: deadlines.maxDrainMs });
-  const observer = await withLogging(metrics.workload, node, flags, run);
+  const node = new MaelstromNode();
   node.onInit(() => optimizeEarlyIfSmall(node.nodeIds.length));
 
-  // Raft, with the workload's state machine injected. For lin-kv, that is a key-value map.
-  const raft = new ReplicatedMachine(node, workload.machine, {
-    openStore: () => openStore(node, workload, flags, run, metrics.wal),
-    seed,
-    leaseReads,
-    snapshotEntries,
-    observer,
-  });
-  // In a test, clients start after `init_ok`, so that reply waits for the first election.
-  holdInitReply(node, raft, run.launcher);
+  // A workload has a state machine, and translates requests to its operations. For lin-kv, those are a key-value map,
+  // and read, write and cas.
+  const workload = await loadWorkload(machine);
 
-  // Translates each request, such as read, write or cas, to an operation of that machine.
-  handleRequests(node, workload, raft, { deadlines, observer });
-
-  // The HTTP server. Its port depends on the node's ID, which arrives in `init`.
-  node.onInit(() => metrics.serve(node));
+  // Raft, with that state machine injected, and with logs and metrics.
+  serveWorkload(node, workload, { args });
 
   await node.run();
 }

@@ -2,7 +2,7 @@
 
 import type { Counter } from '../../observe/metrics/counter.ts';
 import type { Registry } from '../../observe/metrics/registry.ts';
-import type { NodeObserver } from '../node.ts';
+import type { NodeObserver } from '../node-options.ts';
 
 /** The maximum number of senders to track before the cluster membership is known. */
 const maxEarlySenders = 1000;

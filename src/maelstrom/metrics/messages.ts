@@ -5,8 +5,8 @@ import type { Counter } from '../../observe/metrics/counter.ts';
 import type { Registry } from '../../observe/metrics/registry.ts';
 import { peerMessageKinds } from '../../replica/index.ts';
 import { errorCodes } from '../errors.ts';
-import type { NodeObserver } from '../node.ts';
-import { packetTypes } from '../transport/peer-packets.ts';
+import type { NodeObserver } from '../node-options.ts';
+import { packetTypes } from '../transport/envelope.ts';
 
 const peerTypes = [...peerMessageKinds, ...packetTypes];
 

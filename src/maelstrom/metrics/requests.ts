@@ -1,6 +1,7 @@
 /** Metrics of client requests and of the workload's state machine. */
 
 import { latencyBuckets } from '../../observe/instruments/latency-buckets.ts';
+import { exponentialBuckets } from '../../observe/metrics/histogram.ts';
 import type { Registry } from '../../observe/metrics/registry.ts';
 import { errorCodes } from '../errors.ts';
 import type { ServingSessions, WorkloadObserver } from '../observer.ts';
@@ -20,8 +21,9 @@ export interface CountedWorkload<Machine> {
 export function registerRequests<Machine>(
   registry: Registry,
   workload: CountedWorkload<Machine>,
-): Pick<WorkloadObserver<Machine>, 'onStart' | 'onRequest' | 'onReply'> {
+): Pick<WorkloadObserver<Machine>, 'onStart' | 'onRequest' | 'onReply' | 'onBatch' | 'onStages'> {
   const requests = registerReplies(registry, workload);
+  const stages = registerStages(registry, workload);
   let machine: Machine | null = null;
   let sessions: ServingSessions | null = null;
   registry.collectCounter(
@@ -38,6 +40,7 @@ export function registerRequests<Machine>(
   }
   return {
     ...requests,
+    ...stages,
     onStart(_replica, startedMachine, startedSessions) {
       machine = startedMachine;
       sessions = startedSessions;
@@ -81,6 +84,42 @@ function registerReplies(
       const known = instruments.get(operation);
       known?.duration.observe(durationMs / 1000);
       (known?.byCode.get(code) ?? completed.labels(operation, labelOf(code))).inc();
+    },
+  };
+}
+
+function registerStages(
+  registry: Registry,
+  { requests }: CountedWorkload<never>,
+): Pick<WorkloadObserver, 'onBatch' | 'onStages'> {
+  const seconds = registry.counter({
+    name: 'kv_request_stage_seconds_total',
+    help: 'The time of answered requests, by operation and stage, in seconds. The stages add up to the sum of kv_request_duration_seconds: "leader_wait" lasts until the last attempt, "forwarding" is the round trip to the leader, "replication" lasts until the commit or the read index, and "apply" is the state machine.',
+    unit: 'seconds',
+    labels: ['op', 'stage'],
+  });
+  const sizes = registry.histogram({
+    name: 'kv_batch_requests',
+    help: 'Requests that arrived together, and share one log entry ("command") or one read index ("query"). Grows with the load.',
+    labels: ['kind'],
+    upperBounds: exponentialBuckets(1, 2, 11),
+  });
+  const batches = { command: sizes.labels('command'), query: sizes.labels('query') };
+  const countersOf = (op: string) => ({
+    leaderWait: seconds.labels(op, 'leader_wait'),
+    forwarding: seconds.labels(op, 'forwarding'),
+    replication: seconds.labels(op, 'replication'),
+    apply: seconds.labels(op, 'apply'),
+  });
+  const counters = new Map(Object.keys(requests).map((op) => [op, countersOf(op)]));
+  return {
+    onBatch: (kind, count) => batches[kind].observe(count),
+    onStages(op, { leaderWait, forwarding, replication, apply }) {
+      const known = counters.get(op);
+      known?.leaderWait.inc(leaderWait / 1000);
+      known?.forwarding.inc(forwarding / 1000);
+      known?.replication.inc(replication / 1000);
+      known?.apply.inc(apply / 1000);
     },
   };
 }

@@ -1,12 +1,12 @@
 /**
- * Takes periodic samples of a node's state for reports and live pages. The sampler is on by default, so it must be
- * cheap: it keeps few counters and inspects the log once per batch, whereas the Prometheus metrics track each proposal.
+ * Takes samples of a node's state for reports and live pages: periodically, and at each change of its role or its log.
+ * The sampler is on by default in a test, so it keeps few counters, and inspects the log once per batch.
  */
 
 import { type NodeSample, sampleIntervalMs, type TermRun } from '../../observe/samples/sample.ts';
 import { type Effect, membersOf, type RaftView, type RoleChange } from '../../raft/index.ts';
 import { type Cancel, type Clock, defaultTickMs } from '../../replica/index.ts';
-import type { NodeObserver } from '../node.ts';
+import type { NodeObserver } from '../node-options.ts';
 import type { WorkloadObserver } from '../observer.ts';
 import { DurationTally, Tally } from './tally.ts';
 
@@ -100,7 +100,8 @@ export class Sampler {
   }
 
   #recordRoleChange({ role, term, leader, reason }: RoleChange): void {
-    this.#roleChanges.add(reason);
+    const isWithoutPreVote = role === 'candidate' && reason === 'electionTimeout';
+    this.#roleChanges.add(isWithoutPreVote ? 'preVoteSkipped' : reason);
     if (role !== 'leader') this.#batches = [];
     const before = this.#role;
     // Take no sample if nothing changed, as when a pre-candidate retries a failed pre-vote.
@@ -156,7 +157,7 @@ export class Sampler {
     const { id, log, role, commitIndex, appliedIndex, snapshots } = this.#core;
     const { clock, startedMs, onSample } = this.#options;
     const { user, system } = process.cpuUsage();
-    const followers = role.kind === 'leader' ? role.progress : [];
+    const followers = role.kind === 'leader' ? role.progress.filter((it) => it.matchIndex > 0) : [];
     const requests = [...this.#requests].map(
       ([type, { codes, times }]) => [type, { codes: codes.read(), ...times.read() }] as const,
     );

@@ -21,16 +21,6 @@ const fixedTimeoutWorkloads: ReadonlySet<string> = new Set([
   'unique-ids',
 ]);
 
-/**
- * The request timeout as a multiple of the one-way network latency. A write sent to a follower takes 4 times the
- * latency, and a lin-kv client times out after 10 times the latency. The factor is 9 rather than 10, because the node's
- * estimate of the latency is too high.
- */
-const timeoutLatencyFactor = 9;
-
-/** Caps the latency estimate. At this one-way latency, a round trip equals the maximum adaptive election timeout. */
-const maxLatencyMs = 1000;
-
 /** Whether Maelstrom removes this workload's clients after a timeout, so that a late reply has no recipient. */
 export function removesTimedOutClients(workload: string): boolean {
   return clientRemovingWorkloads.has(workload);
@@ -41,10 +31,14 @@ export function clientTimeoutMs(workload: string, meanLatencyMs = 0): number {
   return fixedTimeoutWorkloads.has(workload) ? 5000 : Math.max(1000, 10 * meanLatencyMs);
 }
 
-/** The default request timeout, in milliseconds. It leaves enough time for the reply to reach the client. */
-export function defaultRequestTimeoutMs(workload: string, meanLatencyMs: number): number {
-  if (fixedTimeoutWorkloads.has(workload)) return 4500;
-  return Math.max(950, timeoutLatencyFactor * Math.min(meanLatencyMs, maxLatencyMs));
+/**
+ * The default time limits of a request, in milliseconds. `timeoutMs` leaves enough time for an error to reach a client on
+ * a fast network. `limitMs` applies while a leader is working on the request.
+ */
+export function defaultTimeouts(workload: string): { timeoutMs: number; limitMs: number } {
+  if (fixedTimeoutWorkloads.has(workload)) return { timeoutMs: 4500, limitMs: 4500 };
+  // A user's workload may serve any of Maelstrom's clients, so it never replies later than they all allow.
+  return { timeoutMs: 950, limitMs: workload === 'lin-kv' ? 10_000 : 4500 };
 }
 
 /**

@@ -16,7 +16,7 @@ const realTime = { clock: realClock, uptimeMs: (): number => 1000 * process.upti
 
 export function holdInitReply(
   node: MaelstromNode,
-  raft: { readonly hasCaughtUp: boolean },
+  hasCaughtUp: () => boolean,
   launcher: Launcher | null,
   { clock, uptimeMs }: { readonly clock: Clock; readonly uptimeMs: () => number } = realTime,
 ): void {
@@ -24,7 +24,7 @@ export function holdInitReply(
   node.beforeInitReply(async () => {
     // After a restart, the clients are already running, and the node may lack a quorum.
     if (node.isRestarted) return;
-    while (!raft.hasCaughtUp && uptimeMs() < maxUptimeMs)
+    while (!hasCaughtUp() && uptimeMs() < maxUptimeMs)
       await new Promise<void>((resolve) => clock.after(pollMs, resolve));
   });
 }

@@ -1,22 +1,19 @@
 /**
- * Bounds how long a request has waited before it arrived. It looks new, but its client may be about to time out:
+ * Bounds how long a request has waited before it arrived. It looks new, but its client may be about to time out.
  *
- * - Maelstrom delivers a node's messages one at a time, and sleeps for the latency of each peer's message (`recv!` in
- *   its net.clj). A request that is sent meanwhile arrives right after that message. It was sent after the input before
- *   it, because Maelstrom would otherwise have delivered it first.
- * - While this process is paused, requests wait in Maelstrom and in the stdin pipe.
+ * A request may be as old as the last moment at which the node found its input empty. The event loop reads all waiting
+ * input between two polls of this class, so a process that is paused or starved of CPU time needs no special rule.
+ * Maelstrom may need a moment to write what it has queued, so the poll that counts is a few polls back.
+ *
+ * A request can also wait in Maelstrom, which delivers a node's messages one at a time, and sleeps for the latency of each
+ * peer's message (`recv!` in its net.clj). A request that is sent meanwhile arrives right after that message. It was sent
+ * after the input before it, because Maelstrom would otherwise have delivered it first.
  */
 
-import type { Cancel, Clock } from '../../replica/index.ts';
+import type { Cancel, Clock } from '../../replica/clock.ts';
 
-/** The interval at which the process records that it is running. */
-const periodMs = 250;
-
-/** If the process has not run for longer than this, it is considered to have been paused. */
-const minPauseMs = 1000;
-
-/** The requests that have waited during a gap in the input arrive within this time after it. Shorter gaps are ignored. */
-const arrivalMs = 250;
+const pollMs = 80;
+const pollCount = 4;
 
 /**
  * The longest latency of one message, in round trips and at least in milliseconds. A longer gap comes from a partition,
@@ -28,46 +25,33 @@ export class RequestAge {
   readonly #clock: Clock;
   readonly #roundTripMs: () => number;
   readonly stop: Cancel;
-  #runningMs: number;
+  /** The times of the last polls, oldest first. */
+  #polledMs: number[];
   #inputMs: number;
-  /** The latest time span during which requests may have waited. */
-  #gap = { fromMs: 0, toMs: Number.NEGATIVE_INFINITY };
 
   constructor(clock: Clock, roundTripMs: () => number) {
     this.#clock = clock;
     this.#roundTripMs = roundTripMs;
-    this.#runningMs = clock.now();
-    this.#inputMs = this.#runningMs;
-    this.stop = clock.every(periodMs, () => this.#recordRunning());
+    this.#inputMs = clock.now();
+    this.#polledMs = Array(pollCount).fill(this.#inputMs);
+    this.stop = clock.every(pollMs, () => {
+      this.#polledMs = [...this.#polledMs.slice(1), clock.now()];
+    });
   }
 
   /** Call this for each incoming message, before it is handled. */
   recordInput(isFromPeer: boolean): void {
-    const nowMs = this.#recordRunning();
-    if (isFromPeer && nowMs - this.#inputMs > arrivalMs) {
+    const nowMs = this.#clock.now();
+    if (isFromPeer && this.#inputMs < (this.#polledMs.at(-2) as number)) {
       const maxMs = Math.max(maxLatency.minMs, maxLatency.roundTrips * this.#roundTripMs());
-      this.#recordGap(Math.max(this.#inputMs, nowMs - maxMs), nowMs, nowMs);
+      const sleptSinceMs = Math.max(this.#inputMs, nowMs - maxMs);
+      this.#polledMs = this.#polledMs.map((atMs) => Math.min(atMs, sleptSinceMs));
     }
     this.#inputMs = nowMs;
   }
 
-  /** The longest time that the latest incoming message may have waited, in milliseconds. */
-  get maxMs(): number {
-    const { fromMs, toMs } = this.#gap;
-    return this.#inputMs - toMs > arrivalMs ? 0 : this.#inputMs - fromMs;
-  }
-
-  #recordRunning(): number {
-    const nowMs = this.#clock.now();
-    if (nowMs - this.#runningMs > minPauseMs)
-      this.#recordGap(this.#runningMs, nowMs, this.#runningMs);
-    this.#runningMs = nowMs;
-    return nowMs;
-  }
-
-  /** Joins a gap with the one before it, if that one's requests may not all have arrived at `atMs`. */
-  #recordGap(fromMs: number, toMs: number, atMs: number): void {
-    const isContinued = atMs - this.#gap.toMs <= arrivalMs;
-    this.#gap = { fromMs: isContinued ? Math.min(fromMs, this.#gap.fromMs) : fromMs, toMs };
+  /** The earliest time at which a message that arrives now may have been sent. */
+  get earliestSentMs(): number {
+    return this.#polledMs[0] as number;
   }
 }

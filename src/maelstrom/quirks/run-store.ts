@@ -27,7 +27,7 @@ import { inputEnds, readsTerminalOrFile, removeAfterPipeline } from './pipeline.
 import { nodeDirectory, removeEndedRuns } from './run-data.ts';
 import type { TestRun } from './test-run.ts';
 
-interface StoreRequest<Command> {
+export interface StoreRequest<Command> {
   readonly node: MaelstromNode;
   readonly workload: StoredWorkload<Command>;
   readonly run: TestRun;

@@ -8,7 +8,7 @@ import {
   type ReadCounter,
 } from '../../machine/counter.ts';
 import { errorCodes, malformed } from '../errors.ts';
-import type { Reply } from '../node.ts';
+import type { Reply } from '../node-options.ts';
 import { errorReply } from '../outcome-reply.ts';
 import { integerField } from '../request-fields.ts';
 import type { Workload } from '../workload.ts';

@@ -13,7 +13,7 @@ import { logsKit } from '../../machine/logs-wire.ts';
 import { malformed } from '../errors.ts';
 import { abbreviate } from '../malformed-line-log.ts';
 import type { Body } from '../message.ts';
-import type { Reply } from '../node.ts';
+import type { Reply } from '../node-options.ts';
 import {
   arrayField,
   asInteger,

@@ -11,7 +11,7 @@ import { keyValueKit } from '../../machine/key-value-wire.ts';
 import type { Operation } from '../../replica/index.ts';
 import { errorCodes, malformed } from '../errors.ts';
 import type { Body } from '../message.ts';
-import type { Reply } from '../node.ts';
+import type { Reply } from '../node-options.ts';
 import { errorReply } from '../outcome-reply.ts';
 import { field } from '../request-fields.ts';
 import type { Workload } from '../workload.ts';

@@ -14,7 +14,7 @@ import type {
 import { transactionsKit } from '../../machine/transactions-wire.ts';
 import { errorCodes, malformed } from '../errors.ts';
 import type { Body } from '../message.ts';
-import type { Reply } from '../node.ts';
+import type { Reply } from '../node-options.ts';
 import { errorReply } from '../outcome-reply.ts';
 import { arrayField } from '../request-fields.ts';
 import type { Workload } from '../workload.ts';

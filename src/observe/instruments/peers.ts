@@ -114,11 +114,16 @@ function toSeconds(source: RaftSource, ms: number | undefined): number | undefin
   return ms === undefined ? undefined : source.toUnixSeconds(ms);
 }
 
-const progressGauges: [name: string, help: string, read: (peer: PeerStatus) => number][] = [
+const progressGauges: [
+  name: string,
+  help: string,
+  read: (peer: PeerStatus) => number | undefined,
+][] = [
   [
     'raft_peer_match_index',
-    "The last index up to which a follower is known to have the leader's log. The difference to the leader's last index is its lag. Only on the leader.",
-    ({ matchIndex }) => matchIndex,
+    "The last index up to which a follower is known to have the leader's log. The difference to the leader's last index is its lag. Only on the leader, and absent until the follower has answered this leader.",
+    // A new leader starts at 0, which is not a position of the follower.
+    ({ matchIndex, mode }) => (matchIndex === 0 && mode === 'probe' ? undefined : matchIndex),
   ],
   [
     'raft_peer_next_index',

@@ -115,6 +115,9 @@ export function registerForwarding(registry: Registry): Pick<Observer, 'onForwar
     forwardResults,
   );
   return {
-    onForwarded: (outcome) => forwarded[outcome.kind === 'done' ? 'done' : outcome.reason].inc(),
+    onForwarded(outcome) {
+      const result = outcome.kind === 'done' ? 'done' : outcome.reason;
+      if (result !== 'aborted') forwarded[result].inc(); // only callers abort, never a leader
+    },
   };
 }

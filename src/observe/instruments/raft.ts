@@ -3,6 +3,7 @@
 import type { NodeId } from '../../raft/index.ts';
 import { type Clock, type Observer, realClock } from '../../replica/index.ts';
 import type { Registry } from '../metrics/registry.ts';
+import { registerElectionReasons } from './election-reasons.ts';
 import { registerElections } from './elections.ts';
 import { nodeHealth } from './health.ts';
 import { type Instrument, observerOf } from './instrument.ts';
@@ -59,6 +60,7 @@ export function registerRaftMetrics(
     source.observer,
     registerRole(registry, source, version),
     registerElections(registry, source),
+    registerElectionReasons(registry, source),
     registerLeadership(registry, source),
     registerLogIndices(registry, source),
     registerProposals(registry, source),

@@ -1,4 +1,5 @@
-import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http';
+import type { IncomingMessage, Server, ServerResponse } from 'node:http';
+import { http } from '../../common/node-http.ts';
 import { checkOptionTypes, inferOptionKinds, type OptionKinds } from '../../common/options.ts';
 import { isNativePromise } from '../../common/realm.ts';
 import { Connections } from './connections.ts';
@@ -75,8 +76,8 @@ export interface ServeOptions {
   readonly limits?: Partial<ServerLimits>;
 }
 
-/** A handle to a running metrics server. */
-export interface RunningServer {
+/** A handle to a running metrics server. `await using` closes it. */
+export interface RunningServer extends AsyncDisposable {
   /** The port that the server is listening on. */
   readonly port: number;
   /** Closes all connections and frees the port. */
@@ -133,7 +134,8 @@ export async function serveWithRoutes(
   server.on('request', onRequest);
   server.on('checkContinue', onRequest); // answered like any other, without sending 100 Continue
   const port = await bindWithFallback(server, { ...options, host }, log);
-  return port === null ? null : { port, close: () => close(server) };
+  const stop = (): Promise<void> => close(server);
+  return port === null ? null : { port, close: stop, [Symbol.asyncDispose]: stop };
 }
 
 const optionKinds: OptionKinds<ServeOptions> = {
@@ -171,7 +173,7 @@ function withChecksOf(registry: Registry, { name, checks }: Probe): Probe {
  * handling: it replies with 400, 408 or 431 if it can, and closes the connection.
  */
 function createLimitedServer(limits: ServerLimits): Server {
-  const server = createServer({
+  const server = http.createServer({
     maxHeaderSize: limits.headerBytesMax,
     headersTimeout: limits.requestTimeoutMs,
     requestTimeout: limits.requestTimeoutMs,

@@ -50,7 +50,7 @@ export function renderClusterPage(): string {
     title: 'raftwright',
     body,
     style,
-    script: new URL('./browser/cluster.js', import.meta.url),
+    script: 'cluster',
     isLive: true,
     otherServers: 'http://127.0.0.1:*',
   });

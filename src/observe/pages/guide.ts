@@ -4,6 +4,7 @@
  */
 
 import { readFileSync } from 'node:fs';
+import { packageFile } from '../../common/package-file.ts';
 import { escapeHtml } from './html.ts';
 import { renderPage } from './page.ts';
 
@@ -34,9 +35,9 @@ export function renderGuide(): string {
 
 /** Reads a guide chapter, omitting its final sections, which are useful only with a clone of the repository. */
 function readChapter(name: string): string {
-  const folder = new URL('../../../../docs/learn/guide/', import.meta.url);
+  const file = packageFile(`docs/learn/guide/${name}`);
   try {
-    const text = readFileSync(new URL(name, folder), 'utf8').replaceAll('\r\n', '\n');
+    const text = readFileSync(file, 'utf8').replaceAll('\r\n', '\n');
     return text.split(/^## (?:Where implementations went wrong|Files)$/m)[0] ?? '';
   } catch {
     return `\`${name}\` is missing from this installation.`;

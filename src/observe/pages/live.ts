@@ -96,7 +96,7 @@ export function renderLivePage(): string {
     title: 'raftwright',
     body,
     style,
-    script: new URL('./browser/live.js', import.meta.url),
+    script: 'live',
     isLive: true,
   });
 }

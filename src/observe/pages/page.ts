@@ -3,7 +3,7 @@
  * pages share one theme (theme.ts), which follows the system's light or dark mode.
  */
 
-import { readFileSync } from 'node:fs';
+import { browserScript, notBuilt, type ScriptName } from './browser-script.ts';
 import { embeddedJson, escapeHtml } from './html.ts';
 import { theme } from './theme.ts';
 
@@ -13,8 +13,8 @@ export interface Page {
   readonly body: string;
   /** Page-specific CSS, appended to the theme. */
   readonly style?: string;
-  /** The file of a bundled script, which is inlined after the body. */
-  readonly script?: URL;
+  /** The script that is inlined after the body. */
+  readonly script?: ScriptName;
   /** The script's input: `JSON.parse(document.getElementById('data').textContent)`. */
   readonly data?: unknown;
   /** Whether the script may talk to the server that the page is from. */
@@ -25,6 +25,7 @@ export interface Page {
 
 export function renderPage(page: Page): string {
   const { title, body, style = '', script, data, isLive, otherServers = '' } = page;
+  const code = script && browserScript(script);
   const policy = [
     "default-src 'none'",
     "style-src 'unsafe-inline'",
@@ -44,12 +45,22 @@ export function renderPage(page: Page): string {
     `<style>${theme}${style}</style>`,
     '</head>',
     '<body>',
+    ...(code === null ? [warnNotBuilt()] : []),
     body,
   ];
   if (data !== undefined) {
     parts.push(`<script type="application/json" id="data">${embeddedJson(data)}</script>`);
   }
-  if (script !== undefined) parts.push(`<script>${readFileSync(script, 'utf8')}</script>`);
+  if (code) parts.push(`<script>${code}</script>`);
   parts.push('</body>', '</html>', '');
   return parts.join('\n');
+}
+
+let hasWarned = false;
+
+/** Says once on stderr that pages are incomplete, and returns the same notice as HTML. */
+function warnNotBuilt(): string {
+  if (!hasWarned) process.stderr.write(`raftwright: ${notBuilt}\n`);
+  hasWarned = true;
+  return `<p role="alert">This page is incomplete, because ${escapeHtml(notBuilt)}.</p>`;
 }

@@ -84,7 +84,7 @@ export function renderStorePage(): string {
     title: 'raftwright store',
     body,
     style,
-    script: new URL('./browser/store.js', import.meta.url),
+    script: 'store',
     isLive: true,
   });
 }

@@ -27,9 +27,9 @@ export interface NodeSample extends NodeState {
   readonly restoredIndex?: number;
   readonly appliedIndex: number;
   readonly snapshotIndex: number;
-  /** The match index of each follower. Empty except on a leader. */
+  /** The match index of each follower, once it is known. Empty except on a leader. */
   readonly matchIndex: Counts;
-  /** The changes of role so far, by reason. */
+  /** The changes of role so far, by reason. `preVoteSkipped` counts elections that began without a pre-vote. */
   readonly roleChanges: Counts;
   /** The Raft messages that were sent, by kind. */
   readonly messages: Counts;

@@ -24,6 +24,7 @@ import { StoreRefusal } from '../refusal.ts';
 import { isDiskFull } from './disk.ts';
 import { fileVersion } from './file-version.ts';
 import { isListening, LivenessSocket, removeSocket } from './liveness-socket.ts';
+import { isOnLocalDisk } from './local-disk.ts';
 import { privateFileMode } from './private-files.ts';
 
 interface Claim {
@@ -64,6 +65,7 @@ export class DirectoryLock {
   readonly #claim: Claim;
   readonly #socket: LivenessSocket | null;
   readonly #line: Buffer;
+  readonly #isLocal: boolean;
   /** The byte offset of this process's line in the lock file. */
   #position: number;
   #repaired: FileCorruption | null = null;
@@ -81,7 +83,9 @@ export class DirectoryLock {
     socket: LivenessSocket | null,
     position: number,
     isTakenOver: boolean,
+    isLocal: boolean,
   ) {
+    this.#isLocal = isLocal;
     this.isTakenOver = isTakenOver;
     this.#path = path;
     this.#claim = claim;
@@ -97,6 +101,7 @@ export class DirectoryLock {
   static async acquire(path: string, directory: string): Promise<DirectoryLock> {
     const { pid } = process;
     const claim = { pid, startTime: startTimeOf(pid) ?? '', nonce: randomInt(maxNonce) };
+    const isLocal = await isOnLocalDisk(dirname(path));
     const socket = await LivenessSocket.open(socketPathOf(path, claim));
     heldClaims.add(nameOf(claim));
     try {
@@ -111,7 +116,7 @@ export class DirectoryLock {
         }
         const dead = claimsBefore(claim, text);
         const position = await removeDeadClaims(path, claim, dead, text);
-        const lock = new DirectoryLock(path, claim, socket, position, dead.length > 0);
+        const lock = new DirectoryLock(path, claim, socket, position, dead.length > 0, isLocal);
         acquiredLocks.set(resolve(dirname(path)), lock);
         return lock;
       }
@@ -143,7 +148,7 @@ export class DirectoryLock {
 
   /** Like `check`, but reads the lock file only if it has changed, because a read could wait for a hung disk. */
   checkIfChanged(): void {
-    const version = fileVersion(this.#path);
+    const version = fileVersion(this.#path, this.#isLocal);
     if (version !== null && version === this.#checkedVersion) return;
     this.check();
     this.#checkedVersion = version;

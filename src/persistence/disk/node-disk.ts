@@ -11,6 +11,7 @@ import { closeOnFailure } from './close-on-failure.ts';
 import { detachSegments } from './detach-segments.ts';
 import { checkLockOn, DirectoryLock, lockHolder } from './directory-lock.ts';
 import type { Disk, DiskFile, ReadableFile } from './disk.ts';
+import { isOnLocalDisk } from './local-disk.ts';
 import { makeDirectories } from './make-directories.ts';
 import { PooledReads, type Read } from './pooled-reads.ts';
 import { makePrivate, privateDirectoryMode, privateFileMode } from './private-files.ts';
@@ -189,21 +190,13 @@ function openFile(path: string, flags: number): Promise<number> {
   });
 }
 
-/** The statfs(2) types of file systems on which O_DSYNC is known to be as safe as `fdatasync`: ext4, XFS, Btrfs. */
-const dsyncFileSystems = [0xef53, 0x58465342, 0x9123683e];
-
 /**
  * Opens a file with O_DSYNC, so that each write returns only once it is durable. Returns null on file systems where
  * O_DSYNC is not known to be reliable, such as network and FUSE file systems, where it depends on the server.
  */
 async function openForDurableWrites(path: string): Promise<number | null> {
-  try {
-    const { type } = await fs.promises.statfs(path);
-    if (!dsyncFileSystems.includes(type)) return null;
-    return await openFile(path, fs.constants.O_WRONLY | fs.constants.O_DSYNC);
-  } catch {
-    return null;
-  }
+  if (!(await isOnLocalDisk(path))) return null;
+  return openFile(path, fs.constants.O_WRONLY | fs.constants.O_DSYNC).catch(() => null);
 }
 
 class NodeReader implements ReadableFile {

@@ -38,7 +38,7 @@ export class WriteVerifier {
    * @throws StoreRefusal when the write must not be acknowledged
    */
   check(data: Uint8Array, position: number): void {
-    this.#lock()?.check();
+    this.#lock()?.checkIfChanged();
     const bytes = Buffer.from(data.subarray(-maxEndBytes));
     const written = { bytes, position: position + data.length - bytes.length };
     // With no previous write, check the current one, because the file may have been deleted since it was opened.

@@ -117,15 +117,15 @@ export function addWrite<Command>(
   if (hardState !== null) addHardState(batch, hardState);
   if (installed !== null) addSnapshot(batch, 'snapshotInstalled', installed);
   if (truncateFrom !== null) {
-    batch.add(codes.truncate, 8, (buffer, at) => writeU64(buffer, at, truncateFrom));
+    batch.add(codes.truncate, 8, (_, at, view) => writeU64(view, at, truncateFrom));
   }
   for (const entry of entries) addEntry(batch, entry, format);
 }
 
 export function addHardState(batch: RecordBatch, { currentTerm, votedFor }: HardState): void {
   const vote = Buffer.from(JSON.stringify(votedFor));
-  batch.add(codes.hardState, 8 + vote.length, (buffer, at) => {
-    writeU64(buffer, at, currentTerm);
+  batch.add(codes.hardState, 8 + vote.length, (buffer, at, view) => {
+    writeU64(view, at, currentTerm);
     vote.copy(buffer, at + 8);
   });
 }
@@ -136,25 +136,25 @@ function addEntry<Command>(
   format: CommandFormat<Command>,
 ): void {
   const { index, term } = entry;
-  const writePosition = (buffer: Buffer, at: number): void => {
-    writeU64(buffer, at, index);
-    writeU64(buffer, at + 8, term);
+  const writePosition = (_: Buffer, at: number, view: DataView): void => {
+    writeU64(view, at, index);
+    writeU64(view, at + 8, term);
   };
   switch (entry.kind) {
     case 'noop':
       return batch.add(codes.noop, positionBytes, writePosition);
     case 'membership': {
       const json = Buffer.from(JSON.stringify(entry.membership));
-      return batch.add(codes.membership, positionBytes + json.length, (buffer, at) => {
-        writePosition(buffer, at);
+      return batch.add(codes.membership, positionBytes + json.length, (buffer, at, view) => {
+        writePosition(buffer, at, view);
         json.copy(buffer, at + positionBytes);
       });
     }
     case 'command': {
       const command = format.encode(entry.command);
-      return batch.add(codes.command, positionBytes + 8 + command.length, (buffer, at) => {
-        writePosition(buffer, at);
-        writeU64(buffer, at + positionBytes, entry.bytes);
+      return batch.add(codes.command, positionBytes + 8 + command.length, (buffer, at, view) => {
+        writePosition(buffer, at, view);
+        writeU64(view, at + positionBytes, entry.bytes);
         buffer.set(command, at + positionBytes + 8);
       });
     }

@@ -46,6 +46,7 @@ export interface RecordHeader {
 /** Encodes consecutive records into one buffer, so that they can be appended to a segment with a single write. */
 export class RecordBatch {
   #buffer: Buffer = Buffer.allocUnsafe(64 * 1024);
+  #view = viewOf(this.#buffer);
   #length = 0;
   #end: ChainEnd = { number: 0, checksum: 0 };
   #number = 0;
@@ -66,7 +67,7 @@ export class RecordBatch {
     this.#durableBytes = durableBytes;
     // Shrink the buffer if it grew for a large write and the previous batch used only a small part of it.
     const isTooLarge = this.#buffer.length > Math.max(4 * 1024 * 1024, 16 * this.#length);
-    if (isTooLarge) this.#buffer = Buffer.allocUnsafe(64 * 1024);
+    if (isTooLarge) this.#use(Buffer.allocUnsafe(64 * 1024));
     this.#length = 0;
   }
 
@@ -87,21 +88,27 @@ export class RecordBatch {
   }
 
   /** Adds a record whose body has a known length. `fill` writes the body into the buffer. */
-  add(kind: number, length: number, fill: (buffer: Buffer, offset: number) => void): void {
+  add(
+    kind: number,
+    length: number,
+    fill: (buffer: Buffer, offset: number, view: DataView) => void,
+  ): void {
     const start = this.#length;
     this.#reserve(overheadBytes + length);
     const buffer = this.#buffer;
     const bodyStart = start + headerBytes;
-    fill(buffer, bodyStart);
+    fill(buffer, bodyStart, this.#view);
     this.#number++;
+    // The methods of a DataView compile to single instructions, unlike those of a Buffer.
+    const view = this.#view;
     buffer[start] = kind;
-    writeU64(buffer, start + 1, this.#number);
-    buffer.writeUInt32LE(length, start + 9);
-    buffer.writeUInt32LE(crc32c(buffer, bodyStart, bodyStart + length), start + 13);
-    buffer.writeUInt32LE(this.#checksum, start + 17);
-    buffer.writeUInt32LE(this.#durableBytes, start + 21);
+    writeU64(view, start + 1, this.#number);
+    view.setUint32(start + 9, length, true);
+    view.setUint32(start + 13, crc32c(buffer, bodyStart, bodyStart + length), true);
+    view.setUint32(start + 17, this.#checksum, true);
+    view.setUint32(start + 21, this.#durableBytes, true);
     this.#checksum = crc32c(buffer, start, start + 25, this.#seed);
-    buffer.writeUInt32LE(this.#checksum, start + 25);
+    view.setUint32(start + 25, this.#checksum, true);
     buffer[start + 29] = headerMark;
     buffer[bodyStart + length] = endMark;
     this.#length = bodyStart + length + 1;
@@ -112,9 +119,17 @@ export class RecordBatch {
     if (needed <= this.#buffer.length) return;
     const larger = Buffer.allocUnsafe(Math.max(needed, 2 * this.#buffer.length));
     this.#buffer.copy(larger, 0, 0, this.#length);
-    this.#buffer = larger;
+    this.#use(larger);
+  }
+
+  #use(buffer: Buffer): void {
+    this.#buffer = buffer;
+    this.#view = viewOf(buffer);
   }
 }
+
+const viewOf = ({ buffer, byteOffset, length }: Buffer): DataView =>
+  new DataView(buffer, byteOffset, length);
 
 /** The valid header at `offset`, or null when there is none. */
 export function readHeader(bytes: Buffer, offset: number, seed: number): RecordHeader | null {
@@ -146,9 +161,9 @@ export function isBodyIntact(bytes: Buffer, offset: number, header: RecordHeader
 }
 
 /** Writes an integer up to 2**53 - 1. */
-export function writeU64(buffer: Buffer, offset: number, value: number): void {
-  buffer.writeUInt32LE(value >>> 0, offset);
-  buffer.writeUInt32LE(Math.floor(value / 2 ** 32), offset + 4);
+export function writeU64(view: DataView, offset: number, value: number): void {
+  view.setUint32(offset, value >>> 0, true);
+  view.setUint32(offset + 4, Math.floor(value / 2 ** 32), true);
 }
 
 export function readU64(bytes: Buffer, offset: number): number {

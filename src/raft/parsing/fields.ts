@@ -27,16 +27,14 @@ export function object(value: unknown, name: string): Fields {
  *
  * @throws FieldFault when the field is anything else
  */
-export function count(fields: Fields, name: string): number {
-  const value = fields[name];
+export function count(value: unknown, name: string): number {
   // Build the error message only on failure, because this runs for every received field.
   if (typeof value === 'number' && Number.isSafeInteger(value) && value >= 0) return unboxed(value);
   throw new FieldFault(`${name} must be a non-negative integer`);
 }
 
 /** @throws FieldFault when the field is neither true nor false */
-export function flag(fields: Fields, name: string): boolean {
-  const value = fields[name];
+export function flag(value: unknown, name: string): boolean {
   if (typeof value === 'boolean') return value;
   throw new FieldFault(`${name} must be a boolean`);
 }

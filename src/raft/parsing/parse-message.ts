@@ -65,7 +65,7 @@ export function parseOrThrow<Command>(
   fields: Fields,
   format: MessageFormat<Command>,
 ): Message<Command> {
-  const term = termField(fields, 'term');
+  const term = termField(fields['term'], 'term');
   switch (kind) {
     case 'preVoteRequest':
       return {
@@ -73,7 +73,7 @@ export function parseOrThrow<Command>(
         from,
         to,
         term,
-        round: count(fields, 'round'),
+        round: count(fields['round'], 'round'),
         ...parseCandidateLogEnd(fields, term),
       };
     case 'preVoteResponse':
@@ -82,8 +82,8 @@ export function parseOrThrow<Command>(
         from,
         to,
         term,
-        round: count(fields, 'round'),
-        granted: flag(fields, 'granted'),
+        round: count(fields['round'], 'round'),
+        granted: flag(fields['granted'], 'granted'),
       };
     case 'voteRequest':
       return {
@@ -92,7 +92,7 @@ export function parseOrThrow<Command>(
         to,
         term,
         ...parseCandidateLogEnd(fields, term),
-        isTransfer: flag(fields, 'isTransfer'),
+        isTransfer: flag(fields['isTransfer'], 'isTransfer'),
       };
     case 'voteResponse':
       return {
@@ -100,14 +100,14 @@ export function parseOrThrow<Command>(
         from,
         to,
         term,
-        granted: flag(fields, 'granted'),
+        granted: flag(fields['granted'], 'granted'),
         ...parseLogEnd(fields, term),
       };
     case 'newerTerm':
       return { kind, from, to, term };
     case 'appendRequest': {
-      const prevIndex = indexField(fields, 'prevIndex');
-      const prevTerm = termField(fields, 'prevTerm');
+      const prevIndex = indexField(fields['prevIndex'], 'prevIndex');
+      const prevTerm = termField(fields['prevTerm'], 'prevTerm');
       check(
         (prevIndex === 0) === (prevTerm === 0),
         'prevIndex and prevTerm must both be zero or both be positive',
@@ -121,50 +121,40 @@ export function parseOrThrow<Command>(
         prevIndex,
         prevTerm,
         entries: entries(fields['entries'], prevIndex, prevTerm, term, format),
-        commitIndex: indexField(fields, 'commitIndex'),
-        round: count(fields, 'round'),
-        electionTicks: count(fields, 'electionTicks'),
+        commitIndex: indexField(fields['commitIndex'], 'commitIndex'),
+        round: count(fields['round'], 'round'),
+        electionTicks: count(fields['electionTicks'], 'electionTicks'),
       };
     }
-    case 'appendResponse':
-      return {
-        kind,
-        from,
-        to,
-        term,
-        round: count(fields, 'round'),
-        result: parseAppendResult(object(fields['result'], 'result')),
-        ...(fields['isBehind'] === true && { isBehind: true }),
-      };
+    case 'appendResponse': {
+      const round = count(fields['round'], 'round');
+      const result = parseAppendResult(object(fields['result'], 'result'));
+      return withLag({ kind, from, to, term, round, result }, fields);
+    }
     case 'heartbeatRequest':
       return {
         kind,
         from,
         to,
         term,
-        commitIndex: indexField(fields, 'commitIndex'),
-        round: count(fields, 'round'),
-        electionTicks: count(fields, 'electionTicks'),
+        commitIndex: indexField(fields['commitIndex'], 'commitIndex'),
+        round: count(fields['round'], 'round'),
+        electionTicks: count(fields['electionTicks'], 'electionTicks'),
       };
-    case 'heartbeatResponse':
-      return {
-        kind,
-        from,
-        to,
-        term,
-        round: count(fields, 'round'),
-        matchIndex: indexField(fields, 'matchIndex'),
-        priority: count(fields, 'priority'),
-        ...(fields['isBehind'] === true && { isBehind: true }),
-      };
+    case 'heartbeatResponse': {
+      const round = count(fields['round'], 'round');
+      const matchIndex = indexField(fields['matchIndex'], 'matchIndex');
+      const priority = count(fields['priority'], 'priority');
+      return withLag({ kind, from, to, term, round, matchIndex, priority }, fields);
+    }
     case 'commitHint':
       return {
         kind,
         from,
         to,
         term,
-        commitIndex: indexField(fields, 'commitIndex'),
-        electionTicks: count(fields, 'electionTicks'),
+        commitIndex: indexField(fields['commitIndex'], 'commitIndex'),
+        electionTicks: count(fields['electionTicks'], 'electionTicks'),
       };
     case 'snapshotRequest':
       return {
@@ -172,11 +162,11 @@ export function parseOrThrow<Command>(
         from,
         to,
         term,
-        round: count(fields, 'round'),
+        round: count(fields['round'], 'round'),
         snapshot: parseSnapshotMeta(object(fields['snapshot'], 'snapshot'), term),
-        offset: count(fields, 'offset'),
+        offset: count(fields['offset'], 'offset'),
         data: parseOpaque('data', () => format.parseSnapshotData(fields['data'])),
-        isLast: flag(fields, 'isLast'),
+        isLast: flag(fields['isLast'], 'isLast'),
       };
     case 'snapshotResponse':
       return {
@@ -184,30 +174,42 @@ export function parseOrThrow<Command>(
         from,
         to,
         term,
-        round: count(fields, 'round'),
-        snapshotIndex: indexField(fields, 'snapshotIndex'),
-        offset: count(fields, 'offset'),
+        round: count(fields['round'], 'round'),
+        snapshotIndex: indexField(fields['snapshotIndex'], 'snapshotIndex'),
+        offset: count(fields['offset'], 'offset'),
         result: parseSnapshotResult(object(fields['result'], 'result')),
       };
     case 'readIndexRequest':
-      return { kind, from, to, term, sequence: count(fields, 'sequence') };
+      return { kind, from, to, term, sequence: count(fields['sequence'], 'sequence') };
     case 'readIndexResponse': {
       const isRejected = fields['index'] === null;
-      const readIndex = isRejected ? null : indexField(fields, 'index');
-      return { kind, from, to, term, sequence: count(fields, 'sequence'), index: readIndex };
+      const readIndex = isRejected ? null : indexField(fields['index'], 'index');
+      return {
+        kind,
+        from,
+        to,
+        term,
+        sequence: count(fields['sequence'], 'sequence'),
+        index: readIndex,
+      };
     }
     case 'timeoutNow':
       return { kind, from, to, term };
   }
 }
 
+/** Adds the optional field `isBehind` of a follower's response. */
+function withLag<Response>(response: Response, fields: Fields): Response {
+  return fields['isBehind'] === true ? { ...response, isBehind: true } : response;
+}
+
 function parseSnapshotMeta(fields: Fields, leaderTerm: Term): SnapshotMeta {
   const membershipFields = object(fields['membership'], 'membership');
   const meta = {
-    index: indexField(fields, 'index'),
-    term: termField(fields, 'term'),
+    index: indexField(fields['index'], 'index'),
+    term: termField(fields['term'], 'term'),
     membership: {
-      index: indexField(membershipFields, 'index'),
+      index: indexField(membershipFields['index'], 'index'),
       membership: membership(object(membershipFields['membership'], 'membership')),
     },
   };
@@ -248,7 +250,7 @@ function nodes(fields: Fields, name: string): readonly NodeId[] {
 function parseSnapshotResult(fields: Fields): SnapshotResult {
   switch (fields['kind']) {
     case 'expects':
-      return { kind: 'expects', offset: count(fields, 'offset') };
+      return { kind: 'expects', offset: count(fields['offset'], 'offset') };
     case 'installed':
       return { kind: 'installed' };
     default:
@@ -272,8 +274,8 @@ function parseCandidateLogEnd(fields: Fields, requestTerm: Term): LogEnd {
 
 /** Parses `lastLogIndex` and `lastLogTerm`. In a vote response, `lastLogTerm` may equal the message's term. */
 function parseLogEnd(fields: Fields, currentTerm: Term): LogEnd {
-  const lastLogIndex = indexField(fields, 'lastLogIndex');
-  const lastLogTerm = termField(fields, 'lastLogTerm');
+  const lastLogIndex = indexField(fields['lastLogIndex'], 'lastLogIndex');
+  const lastLogTerm = termField(fields['lastLogTerm'], 'lastLogTerm');
   check(
     (lastLogIndex === 0) === (lastLogTerm === 0),
     'lastLogIndex and lastLogTerm must both be zero or both be positive',
@@ -285,13 +287,13 @@ function parseLogEnd(fields: Fields, currentTerm: Term): LogEnd {
 function parseAppendResult(fields: Fields): AppendResult {
   switch (fields['kind']) {
     case 'accepted':
-      return { kind: 'accepted', matchIndex: indexField(fields, 'matchIndex') };
+      return { kind: 'accepted', matchIndex: indexField(fields['matchIndex'], 'matchIndex') };
     case 'inconsistent':
       return {
         kind: 'inconsistent',
-        prevIndex: indexField(fields, 'prevIndex'),
-        hintIndex: indexField(fields, 'hintIndex'),
-        hintTerm: termField(fields, 'hintTerm'),
+        prevIndex: indexField(fields['prevIndex'], 'prevIndex'),
+        hintIndex: indexField(fields['hintIndex'], 'hintIndex'),
+        hintTerm: termField(fields['hintTerm'], 'hintTerm'),
       };
     default:
       throw new FieldFault(`result has an unknown kind: ${describeValue(fields['kind'])}`);
@@ -325,8 +327,8 @@ function entries<Command>(
 }
 
 function entry<Command>(fields: Fields, format: MessageFormat<Command>): Entry<Command> {
-  const index = indexField(fields, 'index');
-  const term = termField(fields, 'term');
+  const index = indexField(fields['index'], 'index');
+  const term = termField(fields['term'], 'term');
   switch (fields['kind']) {
     case 'noop':
       return { kind: 'noop', index, term, bytes: 0 };
@@ -336,7 +338,7 @@ function entry<Command>(fields: Fields, format: MessageFormat<Command>): Entry<C
     }
     case 'command': {
       const command = parseOpaque('command', () => format.parseCommand(fields['command']));
-      return { kind: 'command', index, term, command, bytes: count(fields, 'bytes') };
+      return { kind: 'command', index, term, command, bytes: count(fields['bytes'], 'bytes') };
     }
     default:
       throw new FieldFault('entry has an unknown kind');
@@ -352,10 +354,10 @@ function parseOpaque<T>(name: string, parseValue: () => T): T {
   }
 }
 
-function indexField(fields: Fields, name: string): LogIndex {
-  return asLogIndex(count(fields, name));
+function indexField(value: unknown, name: string): LogIndex {
+  return asLogIndex(count(value, name));
 }
 
-function termField(fields: Fields, name: string): Term {
-  return asTerm(count(fields, name));
+function termField(value: unknown, name: string): Term {
+  return asTerm(count(value, name));
 }

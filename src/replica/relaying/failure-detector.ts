@@ -5,37 +5,39 @@
 
 import type { PeerMessageKind } from '../parse-peer-message.ts';
 
-type MessageRole =
-  /** The receiver is expected to respond promptly. */
-  | 'request'
-  | 'response'
-  /** No prompt response is expected. */
-  | 'notification';
+/**
+ * Whether a message's receiver is expected to respond promptly. That excludes a vote request, which a node with a live
+ * leader ignores, and the status poll of a forwarded command, which is answered once that command is applied.
+ */
+function isRequest(kind: PeerMessageKind): boolean {
+  switch (kind) {
+    case 'appendRequest':
+    case 'heartbeatRequest':
+    case 'forwardRequest':
+    case 'readIndexRequest':
+    case 'preVoteRequest':
+    case 'snapshotRequest':
+      return true;
+    default:
+      return false;
+  }
+}
 
-/** The role of each message kind in failure detection. The compiler checks that none is missing. */
-const messageRoles: { readonly [K in PeerMessageKind]: MessageRole } = {
-  preVoteRequest: 'request',
-  preVoteResponse: 'response',
-  // No response is expected to a vote request, because a node with a live leader ignores it.
-  voteRequest: 'notification',
-  voteResponse: 'response',
-  newerTerm: 'response',
-  appendRequest: 'request',
-  appendResponse: 'response',
-  heartbeatRequest: 'request',
-  heartbeatResponse: 'response',
-  commitHint: 'notification',
-  snapshotRequest: 'request',
-  snapshotResponse: 'response',
-  readIndexRequest: 'request',
-  readIndexResponse: 'response',
-  timeoutNow: 'notification',
-  forwardRequest: 'request',
-  // A `forwardQuestion` polls the status of a forwarded command. If the command is pending, there is no prompt
-  // response, because the leader replies only after applying the command.
-  forwardQuestion: 'notification',
-  forwardResponse: 'response',
-};
+function isResponse(kind: PeerMessageKind): boolean {
+  switch (kind) {
+    case 'appendResponse':
+    case 'heartbeatResponse':
+    case 'forwardResponse':
+    case 'readIndexResponse':
+    case 'preVoteResponse':
+    case 'voteResponse':
+    case 'snapshotResponse':
+    case 'newerTerm':
+      return true;
+    default:
+      return false;
+  }
+}
 
 /** The minimum time before a peer is suspected, in milliseconds. A healthy process may be busy for this long. */
 const minTimeoutMs = 40;
@@ -109,7 +111,7 @@ export class FailureDetector {
 
   /** Records a sent message. Returns true if it is a request and no other request was outstanding. */
   recordSent(kind: PeerMessageKind, nowMs: number): boolean {
-    if (messageRoles[kind] !== 'request') return false;
+    if (!isRequest(kind)) return false;
     this.#lastRequestAtMs = nowMs;
     if (this.#oldestRequestAtMs !== null) return false;
     this.#oldestRequestAtMs = nowMs;
@@ -118,7 +120,7 @@ export class FailureDetector {
 
   /** Records a direct or relayed message from the peer. Returns true if the message is a response. */
   recordReceived(kind: PeerMessageKind, nowMs: number): boolean {
-    if (messageRoles[kind] !== 'response') return false;
+    if (!isResponse(kind)) return false;
     const requestAtMs = this.#oldestRequestAtMs;
     if (requestAtMs === null) return true;
     this.#measure(nowMs - requestAtMs);

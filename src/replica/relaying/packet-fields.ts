@@ -44,14 +44,17 @@ export function parsePacket<Payload extends TypedFields>(fields: Payload): Packe
       return {
         kind: 'relayed',
         origin: parseNodeId(fields['origin'], 'origin'),
-        number: count(fields, 'number'),
+        number: count(fields['number'], 'number'),
         path: parseNodeIds(fields['path'], 'path'),
         payload: typedFields(fields['message'], 'message') as Payload,
       };
     case 'survey': {
       const heard = plainObject(fields['heard'], 'heard');
       for (const receiver in heard) parseNodeIds(heard[receiver], 'heard');
-      const probe = { number: count(fields, 'number'), heard: heard as ProbeMessage['heard'] };
+      const probe = {
+        number: count(fields['number'], 'number'),
+        heard: heard as ProbeMessage['heard'],
+      };
       return { kind: 'probe', probe };
     }
     default:

@@ -1,4 +1,4 @@
-/** The per-peer state of a relaying transport. */
+/** The per-peer state of a router. */
 
 import type { NodeId } from '../../raft/index.ts';
 import type { Cancel } from '../clock.ts';

@@ -148,7 +148,6 @@ async function run(flags: MemberFlags, rawFlags: RawFlags, output: LogOutput): P
     process.exit(1);
   });
   watchLogOutput(member, output);
-  // Enable early JIT optimization only after startup, because most startup code runs just once.
   void member.ready.then(() => notifySystemd(member.problems, log));
   for (const signal of ['SIGTERM', 'SIGINT'] as const) {
     process.once(signal, () => {

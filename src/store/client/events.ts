@@ -55,7 +55,7 @@ export class Watch<Value> implements AsyncIterableIterator<WatchEvent<Value>> {
   #wake: () => void = () => {};
   #failure: StoreError | null = null;
   #hasEnded = false;
-  #rejectReady: (error: StoreError) => void = () => {};
+  readonly #rejectReady: (error: StoreError) => void;
   readonly #removeAbortListener: () => void;
   /**
    * Resolves to the watch's start revision once the server has created it. Rejects if the watch ends before that.
@@ -72,11 +72,9 @@ export class Watch<Value> implements AsyncIterableIterator<WatchEvent<Value>> {
   ) {
     this.#multiplexer = watching;
     this.#toEvent = toEvent;
-    let resolveReady: (revision: number) => void = () => {};
-    this.ready = new Promise((resolve, reject) => {
-      resolveReady = resolve;
-      this.#rejectReady = reject;
-    });
+    const { promise, resolve: resolveReady, reject } = Promise.withResolvers<number>();
+    this.ready = promise;
+    this.#rejectReady = reject;
     // Avoid an unhandled rejection. A caller that does not await `ready` gets the error from the iterator instead.
     this.ready.catch(() => {});
     this.#subscription = {
@@ -164,6 +162,11 @@ export class Watch<Value> implements AsyncIterableIterator<WatchEvent<Value>> {
     this.#rejectReady(new StoreError(codes.cancelled, 'the watch has ended', false));
     this.#wake();
     return { done: true, value: undefined };
+  }
+
+  /** For `await using`: calls `return`. */
+  async [Symbol.asyncDispose](): Promise<void> {
+    await this.return();
   }
 
   /** Makes the watch usable in a `for await` loop. */

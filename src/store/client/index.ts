@@ -103,7 +103,7 @@ export function connect<Value>(
 ): StoreClient<Value> {
   checkOptionTypes('connect', options, optionKinds);
   lastArgument(signatures.connect, [options, ...extra], 0);
-  const endpoints = parseEndpoints(options.endpoints, options.tls ?? undefined);
+  const endpoints = parseEndpoints(options.endpoints, options.tls);
   checkTlsIsSet(options);
   checkHints(signatures.connect, options);
   const { auth, codec, timeoutMs } = settingsOf(signatures.connect, options);

@@ -123,8 +123,7 @@ const toMember = ({ ID, name, peerURLs, clientURLs, isLearner }: MemberMessage):
 const sentChanges = new WeakMap<Channel, Set<string>>();
 
 function sentChangesOf(channel: Channel): Set<string> {
-  const changes = sentChanges.get(channel) ?? new Set();
-  sentChanges.set(channel, changes);
+  const changes = sentChanges.getOrInsertComputed(channel, () => new Set());
   return changes;
 }
 

@@ -138,7 +138,7 @@ const bundledMessage =
 
 function workerScriptPath(): string {
   try {
-    return fileURLToPath(new URL('../../../programs/member-thread.mjs', import.meta.url));
+    return fileURLToPath(new URL('../thread/member-thread.ts', import.meta.url));
   } catch (cause) {
     // A CommonJS bundle has no import.meta.url, and webpack's publicPath may be an HTTP URL.
     throw codedError('BUNDLED', `${bundledMessage} (${messageOf(cause)})`, { cause });

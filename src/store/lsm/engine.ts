@@ -326,4 +326,9 @@ export class Engine {
   close(): Promise<void> {
     return this.#writer.close();
   }
+
+  /** For `await using`: calls `close`. */
+  async [Symbol.asyncDispose](): Promise<void> {
+    await this.close();
+  }
 }

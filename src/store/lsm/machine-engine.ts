@@ -83,4 +83,9 @@ export class MachineEngine {
   async close(): Promise<void> {
     await this.#engine?.close();
   }
+
+  /** For `await using`: calls `close`. */
+  async [Symbol.asyncDispose](): Promise<void> {
+    await this.close();
+  }
 }

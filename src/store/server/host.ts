@@ -13,7 +13,6 @@ import { effectsPhase } from '../../common/end-of-turn.ts';
 import { type Disk, type DiskObserver, nodeDisk } from '../../persistence/index.ts';
 import { type EventLoop, realLoop } from '../../replica/event-loop.ts';
 import { type Clock, realClock } from '../../replica/index.ts';
-import { blockBytesOf } from './directory/block-size.ts';
 import { corruptFilesOf } from './directory/corrupt-files.ts';
 import { realFiles, type TextFiles } from './directory/text-files.ts';
 import { hashPassword, isPassword } from './passwords/passwords.ts';
@@ -38,7 +37,9 @@ export interface Host {
   /** @param neverWaits if true, even fast reads and fsyncs must not block this thread */
   disk(path: string, observer: DiskObserver | undefined, neverWaits: boolean): Disk;
   /** The size of a file system, in blocks. Paths on one file system have the same `device`. */
-  statfs(path: string): Promise<{ bsize: number; blocks: number; bavail: number; device?: number }>;
+  statfs(
+    path: string,
+  ): Promise<{ frsize: number; blocks: number; bavail: number; device?: number }>;
   /**
    * The observed disk quota of each directory: the member's usage when a write failed although the file system reported
    * free space. Kept across in-process restarts.
@@ -51,8 +52,7 @@ export interface Host {
 /** Returns the file system statistics for a path, or for its nearest existing ancestor. */
 async function fileSystemOf(path: string): ReturnType<Host['statfs']> {
   try {
-    const stats = await statfs(path);
-    return { ...stats, bsize: blockBytesOf(path, stats), device: (await stat(path)).dev };
+    return { ...(await statfs(path)), device: (await stat(path)).dev };
   } catch (error) {
     const isMissing = (error as NodeJS.ErrnoException).code === 'ENOENT';
     if (!isMissing || dirname(path) === path) throw error;

@@ -81,8 +81,7 @@ const slicesByLoop = new WeakMap<EventLoop, SharedTimeSlice>();
 
 /** Like `pauses`, but all jobs share one time slice, so that Raft's delay does not grow with the number of jobs. */
 export function sharedPauses(loop: EventLoop): () => Promise<void> | null {
-  const slice = slicesByLoop.get(loop) ?? new SharedTimeSlice(loop);
-  slicesByLoop.set(loop, slice);
+  const slice = slicesByLoop.getOrInsertComputed(loop, () => new SharedTimeSlice(loop));
   return slice.pause;
 }
 

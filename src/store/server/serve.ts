@@ -46,10 +46,7 @@ export async function serve(
   { wrapNetwork = (network) => network, onRepairRequest, isAwaited = false }: ServeOptions = {},
 ): Promise<RunningMember> {
   const maxFiles = maxOpenFiles();
-  let onReady = (): void => {};
-  const ready = new Promise<void>((resolve) => {
-    onReady = resolve;
-  });
+  const { promise: ready, resolve: onReady } = Promise.withResolvers<void>();
   const ports = new ClientPorts(flags.listenClientUrls);
   let stopMeasuring = (): void => {};
   const start: IncarnationsOptions['start'] = async (callers, log) => {

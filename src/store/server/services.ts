@@ -2,6 +2,7 @@
 
 import type { Guard } from '../../cluster/identity/index.ts';
 import { timeOfDayMs } from '../../common/time-of-day.ts';
+import { inMicrotask } from '../../common/timers.ts';
 import type { Clock } from '../../replica/index.ts';
 import { TimerScope } from '../../replica/timer-scope.ts';
 import { compactionRequest } from '../api/kv.ts';
@@ -63,6 +64,7 @@ import { SpaceReports } from './space/reports.ts';
 import { GarbageCollection } from './state/garbage-collection.ts';
 import type { MemberState } from './state/member-state.ts';
 import { limitReplacedTables } from './state/replaced-tables.ts';
+import { limitReplay } from './state/replay-limit.ts';
 import { WatchHub } from './watches/watch-hub.ts';
 import { watchService } from './watches/watch-service.ts';
 
@@ -154,6 +156,7 @@ function createParts(options: ServicesOptions, unscopedClock: Clock) {
   const hub = createHub(options);
   const leases = createLeases(options);
   limitReplacedTables(state, member.thresholds, clock, () => member.renewSnapshot());
+  limitReplay(member.replica, member.thresholds, clock, () => member.renewSnapshot());
   startAutoCompaction(options);
   syncMembership(member, guard, clock);
   const corruptionCheck = new CorruptionCheck({
@@ -172,11 +175,10 @@ function createParts(options: ServicesOptions, unscopedClock: Clock) {
 }
 
 function createHub({ member, state, clock, log, problems }: ServicesOptions): WatchHub {
-  // Defer by a microtask, so that watch events go out with the write's response. A promise is cheaper than
-  // `queueMicrotask`.
+  // Defer by a microtask, so that watch events go out with the write's response.
   const microtaskClock: Pick<Clock, 'after' | 'defer'> = {
     after: (ms, action) => clock.after(ms, action),
-    defer: (action) => void Promise.resolve().then(action),
+    defer: inMicrotask,
   };
   return new WatchHub({
     keyspace: () => state.machine.keyspace,

@@ -8,6 +8,7 @@ export const modes = [
   'commands wait for the engine',
   'tables are purged',
   'replaced tables cause a snapshot',
+  'a pause in the writes causes a snapshot',
   'a snapshot has a deferred deletion',
   'the size is measured',
   'a call waits for the size',

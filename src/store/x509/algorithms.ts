@@ -33,12 +33,31 @@ const curves = new Map([
   ['1.3.132.0.35', 'P-521'],
 ]);
 
+/**
+ * Ed25519 (RFC 8410) and ML-DSA (RFC 9881) have no parameters, sign a message rather than its hash, and use one
+ * identifier for keys and signatures.
+ */
+export const pureAlgorithms: ReadonlyMap<string, { kind: string; keyBytes: number }> = new Map([
+  ['1.3.101.112', { kind: 'Ed25519', keyBytes: 32 }],
+  ['2.16.840.1.101.3.4.3.17', { kind: 'ML-DSA-44', keyBytes: 1312 }],
+  ['2.16.840.1.101.3.4.3.18', { kind: 'ML-DSA-65', keyBytes: 1952 }],
+  ['2.16.840.1.101.3.4.3.19', { kind: 'ML-DSA-87', keyBytes: 2592 }],
+]);
+
+export const isMlDsa = (algorithm: DerValue | undefined): boolean =>
+  pureAlgorithms.get(identifierOf(partsOf(algorithm)[0]))?.kind.startsWith('ML-DSA') ?? false;
+
 /** Parses a certificate's public key. @throws Error if Go's crypto/x509 would fail to parse it */
 export function keyOf(info: DerValue | undefined): Key {
   const [algorithm, contents] = partsOf(info);
   const [identifier, parameters] = partsOf(algorithm);
   const bytes = bitsOf(contents);
   ensureWellFormed(contents?.body[0] === 0);
+  const pure = pureAlgorithms.get(identifierOf(identifier));
+  if (pure !== undefined) {
+    ensureWellFormed(parameters === undefined && bytes.length === pure.keyBytes);
+    return { kind: pure.kind, bits: 0, fault: null };
+  }
   switch (identifierOf(identifier)) {
     case '1.2.840.113549.1.1.1':
       ensureWellFormed(hexOf(parameters) === derNull);
@@ -50,11 +69,12 @@ export function keyOf(info: DerValue | undefined): Key {
       if (bytes[0] !== 4) throw new Error('has a compressed key');
       return { kind, bits: 0, fault: null };
     }
-    case '1.3.101.112':
-      ensureWellFormed(parameters === undefined && bytes.length === 32);
-      return { kind: 'Ed25519', bits: 0, fault: null };
     default:
-      return { kind: 'other', bits: 0, fault: 'has a key that is not plain RSA, ECDSA or Ed25519' };
+      return {
+        kind: 'other',
+        bits: 0,
+        fault: 'has a key that is not plain RSA, ECDSA, Ed25519 or ML-DSA',
+      };
   }
 }
 
@@ -85,7 +105,7 @@ const refusedSignatures = new Map([
 export function signatureProblemOf(algorithm: DerValue | undefined): string | null {
   const [identifier, parameters] = partsOf(algorithm);
   const name = identifierOf(identifier);
-  if (acceptedSignatures.test(name) || (name === '1.3.101.112' && parameters === undefined))
+  if (acceptedSignatures.test(name) || (pureAlgorithms.has(name) && parameters === undefined))
     return null;
   if (name !== '1.2.840.113549.1.1.10') {
     return `is signed with ${refusedSignatures.get(name) ?? `the algorithm ${name}`}`;

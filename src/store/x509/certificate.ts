@@ -5,7 +5,7 @@
 
 import { X509Certificate } from 'node:crypto';
 import { messageOf } from '../../common/message-of.ts';
-import { type Key, keyOf, signatureProblemOf } from './algorithms.ts';
+import { isMlDsa, type Key, keyOf, signatureProblemOf } from './algorithms.ts';
 import {
   bitsOf,
   ensureWellFormed,
@@ -38,6 +38,7 @@ export interface Certificate extends Extensions {
   readonly fromMs: number;
   readonly toMs: number;
   readonly key: Key;
+  readonly isSignedWithMlDsa: boolean;
   /** Why the issuer's signature is refused, or null. */
   readonly signatureFault: string | null;
 }
@@ -107,6 +108,7 @@ function parse(x509: X509Certificate): Certificate {
     fromMs: timeOf(from),
     toMs: timeOf(to),
     key,
+    isSignedWithMlDsa: isMlDsa(algorithm),
     signatureFault: signatureProblemOf(algorithm),
   };
 }

@@ -4,8 +4,8 @@ import type { Certificate } from './certificate.ts';
 import type { Chain } from './verify.ts';
 
 /**
- * Adds a security level to a cipher list, so that OpenSSL allows 1024-bit RSA keys, as Go does. The default level
- * depends on the Node.js version. A list with only TLS 1.3 suites (`TLS_*`) cannot have a level, and is left unchanged.
+ * Adds a security level to a cipher list, so that OpenSSL allows 1024-bit RSA keys, as Go does. Node.js's default
+ * level refuses them. A list with only TLS 1.3 suites (`TLS_*`) cannot have a level, and is left unchanged.
  */
 export const withSecurityLevel = (ciphers: string): string =>
   ciphers.split(':').every((name) => name.startsWith('TLS_')) ? ciphers : `${ciphers}:@SECLEVEL=1`;

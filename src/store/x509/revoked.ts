@@ -1,6 +1,7 @@
 /** Reads certificate revocation lists (RFC 5280, section 5). */
 
 import { verify } from 'node:crypto';
+import { pureAlgorithms } from './algorithms.ts';
 import type { Certificate } from './certificate.ts';
 import {
   bitsOf,
@@ -88,7 +89,7 @@ export function coversPath(crl: Crl, path: Chain): boolean {
   return ca ? mayBeSignedBy(crl, ca) : path.at(-1)?.issuer === crl.issuer;
 }
 
-/** The hashes of the usual signature algorithms: RSA, ECDSA and Ed25519. */
+/** The hashes of the usual signature algorithms of RSA and ECDSA. */
 const hashes = new Map([
   ['1.2.840.113549.1.1.11', 'sha256'],
   ['1.2.840.113549.1.1.12', 'sha384'],
@@ -96,7 +97,6 @@ const hashes = new Map([
   ['1.2.840.10045.4.3.2', 'sha256'],
   ['1.2.840.10045.4.3.3', 'sha384'],
   ['1.2.840.10045.4.3.4', 'sha512'],
-  ['1.3.101.112', null],
 ]);
 
 /** Checks a CRL's signature, to tell apart CAs with the same name. Returns true if the algorithm is unsupported. */
@@ -104,7 +104,8 @@ function mayBeSignedBy({ der }: Crl, { x509 }: Certificate): boolean {
   try {
     const [signed, algorithm, signature] = partsOf(valueIn(der));
     ensureWellFormed(signed !== undefined);
-    const hash = hashes.get(identifierOf(partsOf(algorithm)[0]));
+    const name = identifierOf(partsOf(algorithm)[0]);
+    const hash = pureAlgorithms.has(name) ? null : hashes.get(name);
     return hash === undefined || verify(hash, signed.whole, x509.publicKey, bitsOf(signature));
   } catch {
     // The signature is malformed, or needs another type of key.

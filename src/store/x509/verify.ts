@@ -30,17 +30,16 @@ export interface VerifyFailure {
   readonly kind:
     | 'missing'
     | 'untrusted'
-    | 'dates'
+    | 'expired'
+    | 'notValidYet'
     | 'purpose'
     | 'revoked'
     | 'list'
     | 'host'
+    | 'allowedHost'
     | 'name'
     | 'other';
-  /**
-   * The reason, phrased to follow the words "the certificate". Peers that run released versions parse this text: see
-   * server/net/failure-codes.ts.
-   */
+  /** The reason, phrased to follow the words "the certificate". */
   readonly text: string;
 }
 
@@ -148,8 +147,8 @@ function refused(path: Chain, text: string, kind: VerifyFailure['kind'] = 'other
 function refusalOfLast(path: Chain, isTrusted: boolean, options: VerifyOptions): Verdict | null {
   const last = lastOf(path);
   const { purpose, nowMs } = options;
-  if (nowMs > last.toMs) return refused(path, 'has expired', 'dates');
-  if (nowMs < last.fromMs) return refused(path, 'is not valid yet', 'dates');
+  if (nowMs > last.toMs) return refused(path, 'has expired', 'expired');
+  if (nowMs < last.fromMs) return refused(path, 'is not valid yet', 'notValidYet');
   if (!allows(last, purpose)) {
     return refused(path, `does not allow ${purpose}`, path.length === 1 ? 'purpose' : 'other');
   }

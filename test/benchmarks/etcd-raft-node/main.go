@@ -15,6 +15,7 @@ import (
 
 	"go.etcd.io/raft/v3"
 	pb "go.etcd.io/raft/v3/raftpb"
+	"google.golang.org/protobuf/proto"
 )
 
 type body struct {
@@ -78,6 +79,28 @@ func finish(id uint64, b body) {
 	}
 }
 
+// encodeCommand returns an entry's data: the request ID in 8 bytes, then each field after its length.
+// Every node decodes every entry, and parsing JSON there takes about a tenth of the CPU time.
+func encodeCommand(id uint64, b body) []byte {
+	data := binary.BigEndian.AppendUint64(make([]byte, 0, 32), id)
+	for _, field := range [][]byte{[]byte(b.Type), b.Key, b.Value, b.From, b.To} {
+		data = append(binary.AppendUvarint(data, uint64(len(field))), field...)
+	}
+	return data
+}
+
+// decodeCommand reverses encodeCommand, without the request ID. The result shares memory with data.
+func decodeCommand(data []byte) body {
+	data = data[8:]
+	next := func() []byte {
+		size, n := binary.Uvarint(data)
+		field := data[n:][:size]
+		data = data[n+len(field):]
+		return field
+	}
+	return body{Type: string(next()), Key: next(), Value: next(), From: next(), To: next()}
+}
+
 func execute(b body) body {
 	old, exists := kv[string(b.Key)]
 	switch {
@@ -104,7 +127,7 @@ func start(m message) {
 			me = uint64(i + 1)
 		}
 	}
-	storage.ApplySnapshot(pb.Snapshot{Metadata: pb.SnapshotMetadata{Index: 1, Term: 1, ConfState: pb.ConfState{Voters: voters}}})
+	storage.ApplySnapshot(&pb.Snapshot{Metadata: &pb.SnapshotMetadata{Index: new(uint64(1)), Term: new(uint64(1)), ConfState: &pb.ConfState{Voters: voters}}})
 	var err error
 	node, err = raft.NewRawNode(&raft.Config{ID: me, ElectionTick: *election / 10, HeartbeatTick: *heartbeat / 10, Storage: storage,
 		MaxSizePerMsg: 1 << 20, MaxInflightMsgs: 512, PreVote: true, CheckQuorum: true,
@@ -122,8 +145,8 @@ func receive(m message) {
 	case node == nil:
 	case m.Body.Type == "raft":
 		for _, data := range m.Body.Raft {
-			var rm pb.Message
-			if rm.Unmarshal(data) == nil {
+			rm := new(pb.Message)
+			if proto.Unmarshal(data, rm) == nil {
 				node.Step(rm)
 			}
 		}
@@ -137,21 +160,20 @@ func receive(m message) {
 // submit hands new requests to Raft: all writes in one proposal, all reads in one ReadIndex round.
 func submit() {
 	var reads []uint64
-	var entries []pb.Entry
+	var entries []*pb.Entry
 	for _, id := range unsent {
 		if r := pending[id]; r != nil {
 			r.sent = time.Now()
 			if r.Body.Type == "read" {
 				reads = append(reads, id)
 			} else {
-				data, _ := json.Marshal(r.Body)
-				entries = append(entries, pb.Entry{Data: append(binary.BigEndian.AppendUint64(nil, id), data...)})
+				entries = append(entries, &pb.Entry{Data: encodeCommand(id, r.Body)})
 			}
 		}
 	}
 	unsent = unsent[:0]
 	if entries != nil {
-		node.Step(pb.Message{Type: pb.MsgProp, From: me, Entries: entries})
+		node.Step(&pb.Message{Type: new(pb.MsgProp), From: new(me), Entries: entries})
 	}
 	if reads != nil {
 		id := nextID()
@@ -188,17 +210,15 @@ func advance() {
 		rd := node.Ready()
 		storage.Append(rd.Entries)
 		for _, m := range rd.Messages {
-			data, _ := m.Marshal()
-			batches[m.To] = append(batches[m.To], data)
+			data, _ := proto.Marshal(m)
+			batches[m.GetTo()] = append(batches[m.GetTo()], data)
 		}
 		for _, e := range rd.CommittedEntries {
-			applied = e.Index
+			applied = e.GetIndex()
 			if len(e.Data) > 8 && !done[binary.BigEndian.Uint64(e.Data)] {
 				id := binary.BigEndian.Uint64(e.Data)
 				done[id] = true
-				var b body
-				json.Unmarshal(e.Data[8:], &b)
-				finish(id, execute(b))
+				finish(id, execute(decodeCommand(e.Data)))
 			}
 		}
 		for _, s := range rd.ReadStates {

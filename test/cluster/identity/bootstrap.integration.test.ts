@@ -127,7 +127,7 @@ test('a node that joins a cluster rejects the members of another cluster that co
   scenario.hosts.partition([a4.address]);
   await scenario.start(a4);
   const refusals: string[] = [];
-  const refuse = (reason: string): void => void refusals.push(reason);
+  const refuse = ({ message }: Error): void => void refusals.push(message);
   a4.process?.guard
     .watch('n5', { ...connection, isOutgoing: false, refuse })
     .hear(handshakeOf(b[4]));

@@ -44,7 +44,7 @@ test('peer frames are parsed identically when the stream arrives byte by byte', 
 });
 
 test('every kind of peer frame survives a round trip', () => {
-  for (const kind of ['hello', 'welcome', 'refused', 'message', 'ping', 'pong'] as const) {
+  for (const kind of ['hello', 'welcome', 'rejection', 'message', 'ping', 'pong'] as const) {
     assert.equal(read([Buffer.from(frame(kind))])[0]?.kind, kind);
   }
 });

@@ -4,14 +4,15 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { decodeCbor, encodeCbor } from '../../../src/cluster/transport/cbor.ts';
 import {
+  binaryPeerFormat,
   decodePacket,
   EntryEncoder,
   encodePacket,
   messageFields,
-  parseMessageFields,
 } from '../../../src/cluster/transport/packets.ts';
 import type { Entry } from '../../../src/raft/index.ts';
 import type { PeerMessage } from '../../../src/replica/index.ts';
+import { parsePeerMessage } from '../../../src/replica/parse-peer-message.ts';
 
 test('small and large byte strings survive a CBOR round trip when the encoder is reused', () => {
   const values = [[3000], [0, 2047, 2048, 5, 300_000, 2048], Array(200).fill(2000), [1]].map(
@@ -77,7 +78,7 @@ test('a decoded peer message is unchanged when the network reuses its receive bu
       const bytes = encodePacket({ kind: 'direct', payload });
       const packet = decodePacket(bytes);
       assert.ok(packet.kind === 'direct');
-      const received = parseMessageFields('a', 'b', packet.payload, format);
+      const received = parsePeerMessage('a', 'b', packet.payload, binaryPeerFormat(format));
       bytes.fill(0);
       assert.deepEqual(received, sent);
     }

@@ -4,6 +4,7 @@ import { createConnection, type Server, type Socket } from 'node:net';
 import type { Links, NetworkPlace } from '../../../src/cluster/transport/network.ts';
 import { type Frame, FrameReader, frame } from '../../../src/cluster/transport/tcp/frames.ts';
 import type { TcpNetworkOptions } from '../../../src/cluster/transport/tcp/options.ts';
+import { parseRejection } from '../../../src/cluster/transport/tcp/rejection.ts';
 import { TcpNetwork } from '../../../src/cluster/transport/tcp-network.ts';
 import { VirtualClock } from '../../../src/lab/model/time/virtual-clock.ts';
 import { createRandom } from '../../../src/raft/index.ts';
@@ -53,7 +54,7 @@ export interface TestNodeOptions extends Partial<TcpNetworkOptions> {
   readonly clock?: Clock;
   readonly gate?: NetworkPlace['gate'];
   readonly receive?: NetworkPlace['receive'];
-  readonly isLeaderless?: () => boolean;
+  readonly needsLink?: NetworkPlace['needsLink'];
 }
 
 export async function openTestNode(
@@ -67,7 +68,7 @@ export async function openTestNode(
     clock = eventLoopClock,
     receive,
     gate,
-    isLeaderless,
+    needsLink,
     ...rest
   } = options;
   const received: string[] = [];
@@ -89,7 +90,7 @@ export async function openTestNode(
     isDurable,
     clock,
     ...(gate && { gate }),
-    ...(isLeaderless && { isLeaderless }),
+    ...(needsLink && { needsLink }),
     random: createRandom(id.charCodeAt(0)),
     receive:
       receive ?? ((from, message) => received.push(`${from}: ${Buffer.from(message).toString()}`)),
@@ -146,7 +147,9 @@ export class RawClient {
     const [host = '', port = ''] = address.split(':');
     this.socket = createConnection({ host, port: Number(port) });
     const reader = new FrameReader(2 ** 20);
-    this.socket.on('data', (chunk: Buffer) => reader.push(chunk, (got) => this.frames.push(got)));
+    this.socket.on('data', (chunk: Buffer) =>
+      reader.push(chunk, ({ kind, body }) => this.frames.push({ kind, body: Buffer.from(body) })),
+    );
     this.socket.on('error', () => {});
     this.socket.on('close', () => {
       this.isClosed = true;
@@ -169,7 +172,7 @@ export class RawClient {
   }
 
   get refusal(): string | null {
-    const refused = this.frames.find(({ kind }) => kind === 'refused');
-    return refused === undefined ? null : Buffer.from(refused.body).toString();
+    const refused = this.frames.find(({ kind }) => kind === 'refused' || kind === 'rejection');
+    return refused === undefined ? null : parseRejection(refused).message;
   }
 }

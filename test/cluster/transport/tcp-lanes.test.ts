@@ -221,10 +221,10 @@ test('a link that drops large packets stays closed if TCP gives up before the ke
   await throughBlackHole(t, {}, 7000);
 });
 
-test('a link that drops large packets opens for small ones if the node finds no leader', async (t) => {
-  let isLeaderless = false;
-  const { a, b } = await throughBlackHole(t, { isLeaderless: () => isLeaderless });
-  isLeaderless = true;
+test('a link that drops large packets opens for small ones if the node needs it', async (t) => {
+  let isNeeded = false;
+  const { a, b } = await throughBlackHole(t, { needsLink: () => isNeeded });
+  isNeeded = true;
   await until('a is connected', () => a.events.includes('connected b'));
   a.send('b', 'small');
   await until('the message has arrived', () => b.received.includes('a: small'));

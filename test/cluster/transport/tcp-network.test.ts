@@ -163,7 +163,7 @@ const invalidHellos: readonly [
   [
     'a protocol version that is too old',
     { version: 1 },
-    /the caller speaks version 1, and this node 2: upgrade all nodes to 0\.8\.0 first/,
+    /the caller speaks version 1, and this node 3: upgrade all nodes to 0\.8\.0 first/,
   ],
   [
     'a protocol version that is too new',

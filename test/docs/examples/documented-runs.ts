@@ -21,6 +21,6 @@ export function documentedRunsIn(page: string): readonly DocumentedRun[] {
 }
 
 function patternOf(output: string): RegExp {
-  const parts = output.split('…').map((part) => part.replaceAll(/[.*+?^${}()|[\]\\]/g, '\\$&'));
+  const parts = output.split('…').map((part) => RegExp.escape(part));
   return new RegExp(`^${parts.join('[\\s\\S]*')}$`);
 }

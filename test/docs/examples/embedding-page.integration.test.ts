@@ -1,4 +1,4 @@
-/** The programs in docs/library compile and run without changes. */
+/** The programs in docs/library pass the type check, and run without changes. */
 
 import assert from 'node:assert/strict';
 import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
@@ -29,7 +29,7 @@ test('every program in docs/library has a unique file name', () => {
   assert.equal(new Set(names).size, names.length);
 });
 
-test('the programs in docs/library compile with strict options', {
+test('the programs in docs/library pass the type check with strict options', {
   timeout: hangMs,
 }, async () => {
   rmSync(directory, { recursive: true, force: true });
@@ -42,7 +42,12 @@ test('the programs in docs/library compile with strict options', {
     });
     writeFileSync(join(directory, name), free);
   }
-  const options = { rootDir: '.', outDir: '.', isolatedDeclarations: false, declaration: false };
+  const options = {
+    rootDir: '.',
+    noEmit: true,
+    emitDeclarationOnly: false,
+    isolatedDeclarations: false,
+  };
   writeFileSync(
     join(directory, 'tsconfig.json'),
     JSON.stringify({
@@ -67,9 +72,7 @@ const warnings = new Map([
 
 for (const name of terminating) {
   test(`${name} from docs/library runs to completion`, { timeout: hangMs }, async () => {
-    const { status, stderr } = await run(process.execPath, [
-      join(directory, name.replace('.ts', '.js')),
-    ]);
+    const { status, stderr } = await run(process.execPath, [join(directory, name)]);
     assert.match(stderr, warnings.get(name) ?? /^$/);
     assert.equal(status, 0);
   });
@@ -79,7 +82,7 @@ test('three processes of node.ts from docs/library accept votes on any node and 
   timeout: hangMs,
 }, async (t) => {
   const data = mkdtempSync(join(tmpdir(), 'raftwright-page-'));
-  const program = join(directory, 'node.js');
+  const program = join(directory, 'node.ts');
   // The program keeps its data below the working directory.
   const startNode = (id: string): Child =>
     new Child('/bin/sh', ['-c', `cd ${data} && exec ${process.execPath} ${program} ${id}`]);

@@ -34,8 +34,10 @@ for (const { name, command, output } of documentedRuns) {
         /^(bin|dist|examples)\//.test(word) ? repositoryFile(word) : word,
       );
       if (words[0] === 'node') words[0] = process.execPath;
-      const runExample = (...more: readonly string[]) =>
-        run('/bin/sh', ['-c', [...words, ...more].join(' ')]);
+      // What follows `--` goes to the nodes.
+      const end = words.includes('--') ? words.indexOf('--') : words.length;
+      const runExample = (...flags: readonly string[]) =>
+        run('/bin/sh', ['-c', words.toSpliced(end, 0, ...flags).join(' ')]);
       const runWithTimeLimit = async (seconds: number): Promise<ProcessResult> => {
         const ended = await runExample('--store', store, '--time-limit', `${seconds}`);
         // On a busy host, too few operations may complete for a verdict, or nodes may start too slowly.
@@ -46,7 +48,7 @@ for (const { name, command, output } of documentedRuns) {
         ? runWithTimeLimit(4)
         : runExample());
       assert.match(stdout, output, stderr);
-      assert.equal(stderr.replace(/^\S+ n1: data in .*\n/, ''), '');
+      assert.equal(stderr.replace(/^\S+ n1: (data in|\w+ in term) .*\n/gm, ''), '');
       assert.equal(status, 0);
     },
   );
@@ -54,7 +56,7 @@ for (const { name, command, output } of documentedRuns) {
 
 test('examples import only the public exports of the package', () => {
   const files = readdirSync(repositoryFile('examples'), { recursive: true, encoding: 'utf8' });
-  for (const file of files.filter((name) => name.endsWith('.ts'))) {
+  for (const file of files.filter((name) => name.endsWith('.ts') && !name.startsWith('.'))) {
     const text = readFileSync(repositoryFile(`examples/${file}`), 'utf8');
     for (const [, from = ''] of text.matchAll(/ from '([^']+)'/g)) {
       assert.match(from, /^(node:|raftwright$|raftwright\/)/, `${file} imports ${from}`);

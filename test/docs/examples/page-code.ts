@@ -35,6 +35,8 @@ export async function compileAll<Name extends string>(
     outDir: 'out',
     isolatedDeclarations: false,
     declaration: false,
+    emitDeclarationOnly: false,
+    rewriteRelativeImportExtensions: true,
     noUnusedLocals: false,
   };
   writeFileSync(

@@ -41,10 +41,8 @@ function shell(t: TestContext, env: Record<string, string> = {}): (command: stri
 test("the README's Maelstrom command serves metrics and passes under the test harness", async (t) => {
   const port = await freePort();
   const { code } = readmeSection('Run it under Maelstrom');
-  assert.match(code, /^make build\nmaelstrom /);
-  const harness = shell(t)(
-    code.replace('make build\nmaelstrom', 'bin/raftwright').replace('9500', `${port}`),
-  );
+  assert.match(code, /^maelstrom /);
+  const harness = shell(t)(code.replace('maelstrom', 'bin/raftwright').replace('9500', `${port}`));
   const get = (path: string): Promise<string> =>
     fetch(`http://127.0.0.1:${port}${path}`).then(
       (response) => response.text(),

@@ -219,7 +219,6 @@ test('the chapter structure check reports each missing element', () => {
     structureProblemsOf(validChapter.replace(part, 'x')).join('\n');
   assert.deepEqual(structureProblemsOf(validChapter.replace('See [the log](x.md#files).', '')), []);
   assert.match(without('# 1. Title'), /the title/);
-  assert.match(without('> Why?'), /below the title/);
   assert.match(without('## Files'), /the last sections/);
   assert.match(without('### Two'), /1 exercises/);
   assert.match(
@@ -247,7 +246,7 @@ test('the chapter reference check reports broken links, files and names', () => 
     brokenReferences({ path: 'docs/learn/guide/README.md', text }).join('\n');
   assert.equal(
     referenceProblems(
-      '[a](../../../test/scenarios/rules.md#state-figure-2) `src/raft/log.ts` dist/test/docs/guide/play.js',
+      '[a](../../../test/scenarios/rules.md#state-figure-2) `src/raft/log.ts` test/docs/guide/play.ts',
     ),
     '',
   );
@@ -262,7 +261,7 @@ test('the chapter reference check reports broken links, files and names', () => 
     /no scenario of/,
   );
   assert.match(referenceProblems('see `src/raft/nothing.ts`'), /src\/raft\/nothing\.ts is named/);
-  assert.match(referenceProblems('dist/test/nothing.js'), /test\/nothing\.js is named/);
+  assert.match(referenceProblems('test/nothing.ts'), /test\/nothing\.ts is named/);
   const files = '## Files\n\n- [log](../../../src/raft/log.ts): `isUpToDate`,\n  `nothing`\n';
   assert.match(referenceProblems(files), /does not define nothing/);
 });

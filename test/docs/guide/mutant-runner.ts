@@ -54,8 +54,11 @@ export async function importWith(
     platform: 'node',
     write: false,
     plugins: [mutationPlugin],
-    // The bundle has no file of its own, but src/common/version.ts must find package.json.
-    define: { 'import.meta.url': JSON.stringify(pathToFileURL(repositoryFile(file)).href) },
+    // The bundle has no file of its own, but src/common must find the files of the package.
+    define: {
+      'import.meta.url': JSON.stringify(pathToFileURL(repositoryFile(file)).href),
+      'import.meta.dirname': JSON.stringify(repositoryFile('src/common')),
+    },
   });
   const [output] = outputFiles;
   if (!isReached || output === undefined) return null;

@@ -1,14 +1,14 @@
 /**
  * Runs a script on the core, optionally with a seeded bug:
  *
- *     node dist/test/docs/guide/play.js [--exhibit N [--unjudged]] FILE
+ *     node test/docs/guide/play.ts [--exhibit N [--unjudged]] FILE
  */
 
 import { readFileSync } from 'node:fs';
 import { parseArgs } from 'node:util';
 import { playScript } from './scripts.ts';
 
-const usage = 'Usage: node dist/test/docs/guide/play.js [--exhibit N [--unjudged]] FILE';
+const usage = 'Usage: node test/docs/guide/play.ts [--exhibit N [--unjudged]] FILE';
 
 async function play(): Promise<readonly string[]> {
   const { values, positionals } = parseArgs({

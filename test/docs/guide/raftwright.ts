@@ -1,7 +1,7 @@
 /**
  * Runs the CLI with a seeded bug:
  *
- *     node dist/test/docs/guide/raftwright.js --exhibit N COMMAND [flags]
+ *     node test/docs/guide/raftwright.ts --exhibit N COMMAND [flags]
  *
  * Features that need other build outputs do not work here: HTML pages, and running several seeds in parallel.
  */

@@ -36,12 +36,9 @@ function theatreLinkProblems(fragment: string): readonly string[] {
 
 /** Reports the file paths in a chapter's prose and commands that do not exist. */
 function missingFiles({ text }: Chapter): readonly string[] {
-  const paths = text.matchAll(
-    /(?<![\w./-])(dist\/)?((?:src|test|docs|bin)\/[\w./-]*\w)(?![\w*<])/g,
-  );
-  return [...paths].flatMap(([, dist, path = '']) => {
-    const source = dist === undefined ? path : path.replace(/\.js$/, '.ts');
-    return existsSync(repositoryFile(source)) ? [] : [`${path} is named, but does not exist`];
+  const paths = text.matchAll(/(?<![\w./-])((?:src|test|docs|bin)\/[\w./-]*\w)(?![\w*<])/g);
+  return [...paths].flatMap(([, path = '']) => {
+    return existsSync(repositoryFile(path)) ? [] : [`${path} is named, but does not exist`];
   });
 }
 

@@ -1,7 +1,7 @@
 /**
  * Writes a small, deterministic Raft log store, for the guide chapters that inspect its files:
  *
- *     node dist/test/docs/guide/small-store.js DIRECTORY
+ *     node test/docs/guide/small-store.ts DIRECTORY
  */
 
 import { nodeDisk } from '../../../src/persistence/disk/node-disk.ts';
@@ -11,7 +11,7 @@ import { persist, textFormat } from '../../persistence/text-commands.ts';
 
 const [directory] = process.argv.slice(2);
 if (directory === undefined)
-  throw new Error('Usage: node dist/test/docs/guide/small-store.js DIRECTORY');
+  throw new Error('Usage: node test/docs/guide/small-store.ts DIRECTORY');
 const store = new FileStore({
   disk: nodeDisk(directory),
   node: 'n1',

@@ -43,10 +43,6 @@ function sectionProblems({ path, text }: Chapter): readonly string[] {
   const problems: string[] = [];
   if (!titleOf(text).startsWith(`${number}. `))
     problems.push(`the title is not "# ${number}. ..."`);
-  const opening = (sections[0]?.lines ?? []).filter((line) => line !== '');
-  const end = opening.findIndex((line) => !line.startsWith('>'));
-  const question = opening.slice(0, end < 0 ? opening.length : end);
-  if (!question.at(-1)?.endsWith('?')) problems.push('below the title, "> ...?" is missing');
   const last = sections.filter(({ depth }) => depth === 2).slice(-closingSections.length);
   if (last.map(({ title }) => title).join() !== closingSections.join()) {
     problems.push(`the last sections are not ${closingSections.join(', ')}`);

@@ -87,7 +87,6 @@ test('check detects a lost key with or without kills, in every history format', 
     assert.match(killed.output, /Maelstrom ignores them, and accepts the history/);
     const paused = text.replace('kill', 'pause');
     assert.equal(check(name, paused).status, 1, name);
-    assert.equal(check(name, paused, '--strict').status, 1, name);
   }
 });
 
@@ -301,4 +300,46 @@ test('the exit status of check reflects the verdict even if stdout is closed ear
   // The reader closes the pipe before anything is written.
   const script = `{ sleep 1; ${check}; echo "status $?" >&2; } | true`;
   assert.equal(spawnSync('sh', ['-c', script], { encoding: 'utf8' }).stderr, 'status 1\n');
+});
+
+const staleRead = [
+  '0 invoke write 1',
+  '0 ok write 1',
+  '0 invoke write 2',
+  '0 ok write 2',
+  '1 invoke read nil',
+  '1 ok read 1',
+].map((event) => event.replace(/ (\w+) (\w+) /, '\t:$1\t:$2\t'));
+
+for (const prefix of [
+  'INFO  jepsen.util - ',
+  'INFO [2027-01-01 10:00:00,000] jepsen worker 0 - jepsen.util ',
+  '[main] INFO jepsen.print: ',
+]) {
+  test(`check reads only the logged events of saved output, with the prefix "${prefix}"`, () => {
+    const logged = staleRead.map((event) => prefix + event);
+    const lines = [
+      '[info] lein test',
+      '',
+      ...logged,
+      'Before the failure:',
+      staleRead[2],
+      'Ran 1 tests',
+    ];
+    const { status, output } = check('saved.log', lines.join('\r\n'));
+    assert.equal(status, 1, output);
+    assert.match(output, / 3 operations/);
+
+    const misspelt = lines.with(4, `${prefix}0\t:invok\t:write\t2`).join('\n');
+    assert.match(check('misspelt.log', misspelt).output, /line 5: expected an event such as/);
+    const twice = [...logged, 'INFO jepsen.core - Run complete, writing', ...logged].join('\n');
+    assert.match(check('twice.log', twice).output, /line 8: a second test begins/);
+  });
+}
+
+test('check names the first line of an unknown format, and the form that it needs', () => {
+  assert.match(
+    check('plain.txt', '\n\n0 invoke write 1').output,
+    /line 3: .*"0 :invoke :read nil"/,
+  );
 });

@@ -78,7 +78,6 @@ test('course check explains why a program cannot be started', () => {
     ['marked', '\uFEFF#!/bin/sh\n', 0o755, /byte order mark/],
     ['foreign', '#!/usr/bin/env no-such-language\n', 0o755, /not in PATH/],
     ['source.rs', 'fn main() {}', 0o644, /Compile it/],
-    ['broken.ts', 'let = = 1', 0o644, /does not compile/],
   ] as const) {
     writeFileSync(join(directory, name), text, { mode });
     assert.throws(() => launchOf([join(directory, name)], directory), pattern);

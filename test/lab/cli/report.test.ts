@@ -326,8 +326,8 @@ test('report names a malformed file and the location of the error', () => {
     assert.match(stderr, message);
     assert.doesNotMatch(stderr, /\n {4}at /, 'no stack trace is printed');
   }
-  assert.match(report().stderr, /report requires exactly one directory/);
-  assert.match(report('a', 'b').stderr, /report requires exactly one directory/);
+  assert.match(report().stderr, /report requires one directory, or two/);
+  assert.match(report('a', 'b', 'c').stderr, /report requires one directory, or two/);
   assert.equal(report('--help').status, 0);
   assert.match(report('--help').stdout, /Usage: raftwright report DIR/);
   const file = join(directoryOf({ 'a file': '' }), 'a file');

@@ -10,7 +10,8 @@ import {
   type LogsResult,
   type LogsSnapshot,
 } from '../../../src/machine/logs.ts';
-import { MaelstromNode, type Reply } from '../../../src/maelstrom/node.ts';
+import { MaelstromNode } from '../../../src/maelstrom/node.ts';
+import type { Reply } from '../../../src/maelstrom/node-options.ts';
 import { serveWorkload } from '../../../src/maelstrom/serve-workload.ts';
 import { kafka } from '../../../src/maelstrom/workloads/kafka.ts';
 import { MemoryStore } from '../../../src/persistence/memory.ts';

@@ -7,7 +7,7 @@ import { mkdirSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { type TestContext, test } from 'node:test';
-import { dataDirectory } from '../../../src/maelstrom/cli/node-store.ts';
+import { dataDirectory } from '../../../src/maelstrom/quirks/node-store.ts';
 import { testRunOf } from '../../../src/maelstrom/quirks/test-run.ts';
 
 const underMaelstrom = (node: string, pid = 0): string =>

@@ -25,7 +25,7 @@ test('under Maelstrom, a node writes metric samples beside the logs by default, 
   const results = mkdtempSync(join(tmpdir(), 'raftwright-results-'));
   t.after(() => rmSync(results, { recursive: true }));
   mkdirSync(join(results, 'node-logs'));
-  const program = [process.execPath, repositoryFile('dist/test/maelstrom/fake-jvm.js')];
+  const program = [process.execPath, repositoryFile('test/maelstrom/fake-jvm.ts')];
   const log = join(results, 'node-logs/n0.log');
   const jvm = new Child('sh', ['-c', 'exec "$@" 9>"$0"', log, ...program]);
   t.after(() => jvm.process.stdin.end());

@@ -74,7 +74,7 @@ function directory(t: TestContext): string {
 }
 
 test('raft-node lists the valid state machines if --machine is wrong or missing', async () => {
-  const all = [...names].sort().join(', ');
+  const all = `${[...names].sort().join(', ')}, or a .ts or .js file`;
   for (const [args, error] of [
     [[], `raft-node: --machine is required: one of ${all}\n`],
     [['--machine', 'redis'], `raft-node: --machine must be one of ${all}; not "redis"\n`],
@@ -94,7 +94,7 @@ test('raft-node --help lists all workloads and flags; lin-kv has the same flags 
   for (const line of help.split('\n')) assert.ok(line.length <= 104, line);
   const { stdout: linKvHelp } = await run(repositoryFile('bin/lin-kv'), ['--help']);
   const flagsOf = (text: string) => text.match(/^ +--[a-z-]+/gm) ?? [];
-  assert.deepEqual(flagsOf(help).slice(1), flagsOf(linKvHelp));
+  assert.deepEqual(flagsOf(help).slice(2), flagsOf(linKvHelp));
   assert.match((await run(bin, ['--version'])).stdout, /^raft-node of raftwright \d/);
   const wrong = await run(repositoryFile('bin/lin-kv'), ['--machine', 'kafka']);
   assert.equal(wrong.status, 254);

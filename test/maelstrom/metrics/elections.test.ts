@@ -224,3 +224,20 @@ test('metrics: a state machine failure is not counted as a storage failure', asy
   assert.equal(stepDowns(cluster, leader, 'internal_error'), 1);
   assert.equal(stepDowns(cluster, leader, 'storage'), 0);
 });
+
+test('metrics: each election has a reason, and a new leader reports no lag that it does not know', async () => {
+  const cluster = await startMeasuredCluster(3);
+  const count = (reason: string): number =>
+    cluster.members
+      .map((member) => cluster.scrape(member).value('raft_election_reasons_total', { reason }) ?? 0)
+      .reduce((a, b) => a + b);
+  const old = required(leaderOf(cluster));
+  const others = followersOf(cluster);
+  assert.deepEqual([count('startup'), count('leader_silent')], [1, 0]);
+  assert.equal(cluster.scrape(old).value('raft_election_timeout_seconds'), 0.25);
+  isolate(cluster, old);
+  await cluster.clock.advance(3000);
+  assert.deepEqual([count('startup'), count('leader_silent')], [1, 1]);
+  const leader = required(others.find(({ replica }) => replica.status().role === 'leader'));
+  assert.equal(cluster.scrape(leader).value('raft_peer_match_index', { peer: old.id }), undefined);
+});

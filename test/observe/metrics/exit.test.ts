@@ -7,10 +7,10 @@ import { connectTo, readToEnd } from './raw-http.ts';
 
 /** A program that serves all standard metric families, prints its port, and should exit when its stdin ends. */
 const program = `
-  import { registerNodejsFamilies } from '${import.meta.resolve('../../../src/observe/metrics/nodejs-families.js')}';
-  import { registerProcessFamilies } from '${import.meta.resolve('../../../src/observe/metrics/process-families.js')}';
-  import { Registry } from '${import.meta.resolve('../../../src/observe/metrics/registry.js')}';
-  import { serveMetrics } from '${import.meta.resolve('../../../src/observe/metrics/server.js')}';
+  import { registerNodejsFamilies } from '${import.meta.resolve('../../../src/observe/metrics/nodejs-families.ts')}';
+  import { registerProcessFamilies } from '${import.meta.resolve('../../../src/observe/metrics/process-families.ts')}';
+  import { Registry } from '${import.meta.resolve('../../../src/observe/metrics/registry.ts')}';
+  import { serveMetrics } from '${import.meta.resolve('../../../src/observe/metrics/server.ts')}';
   process.stdin.resume();
   const registry = new Registry();
   registerProcessFamilies(registry);

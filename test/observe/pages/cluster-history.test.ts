@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { guideAnchors } from '../../../src/observe/pages/cluster/events.ts';
+import { guideAnchors, withFaults } from '../../../src/observe/pages/cluster/events.ts';
 import { clusterHistory } from '../../../src/observe/pages/cluster/history.ts';
 import { inferTimeline } from '../../../src/observe/pages/cluster/inferred-timeline.ts';
 import { clusterAt, logsOf } from '../../../src/observe/pages/cluster/moment.ts';
@@ -152,4 +152,19 @@ test('the rendered guide has every section that events link to, and no raw Markd
   for (const id of Object.values(guideAnchors)) assert.ok(guide.includes(`<h2 id="${id}">`), id);
   const prose = guide.replace(/<(pre|code|style)>[\s\S]*?<\/\1>/g, '');
   assert.deepEqual(prose.match(/.*(`|\*|\]\(|&lt;!--|^\||^- |^#).*/gm), null);
+});
+
+test('a node that is paused and then killed has both events, also after its restart', () => {
+  const sample = (atMs: number, startedMs: number) => ({ ...someSample, atMs, startedMs });
+  for (const later of [[], [sample(9000, 8900)]]) {
+    const samples = new Map([['n0', [sample(1000, 0), ...later]]]);
+    const history = clusterHistory(samples, 0, { fromMs: 0, toMs: 9000 });
+    const members = [{ node: 'n0', port: null, reach: later.length > 0 ? 'up' : 'down' } as const];
+    const head = { servedBy: 'n0', run: '', nowMs: 9000, members };
+    const { faults } = inferTimeline(history, samples, head, 0, new Map([['n0', [3000, 5000]]]));
+    assert.deepEqual(
+      withFaults([], faults, 9000).map(({ atMs, text }) => `${atMs} ${text}`),
+      ['1000 Paused: n0.', '5000 Went down: n0.'],
+    );
+  }
 });

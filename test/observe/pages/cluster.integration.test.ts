@@ -56,7 +56,8 @@ async function cutOffLeader(cluster: LiveCluster): Promise<string> {
       void cluster.ask(leader, { type: 'write', key: 1, value });
     await cluster.settle(nodes.filter((node) => node !== leader));
     const status = (await (await fetch(url)).json()) as { readonly pendingProposals: number };
-    if (status.pendingProposals >= 4) return leader;
+    // Writes that arrive together share an entry.
+    if (status.pendingProposals > 0) return leader;
     cluster.network.heal();
     await cluster.settle(nodes);
   }
@@ -81,7 +82,9 @@ test(
     assert.deepEqual(page.errors, []);
 
     const later = await pageOf(t, cluster, 'n2');
-    await later.until(textMatches('#story', `\\d+ uncommitted entries of ${old} were replaced`));
+    await later.until(
+      textMatches('#story', `\\d+ uncommitted entr(y|ies) of ${old} (was|were) replaced`),
+    );
     await cluster.ask('n0', { type: 'read', key: 'none' });
     await later.until(textMatches('#answers', 'ok1negative reply'));
     await later.click('#picture [data-node=n0] circle');

@@ -5,8 +5,8 @@ import { mkdtempSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { checkTrace } from '../../../src/lab/check/invariants/trace-check.ts';
-import { parseNodeFlags } from '../../../src/maelstrom/cli/node-flags.ts';
-import { traceFile } from '../../../src/maelstrom/cli/node-trace.ts';
+import { parseNodeFlags } from '../../../src/maelstrom/node-flags.ts';
+import { traceFile } from '../../../src/maelstrom/watching/node-trace.ts';
 import {
   mergeTraces,
   readLocatedTrace,
@@ -262,8 +262,7 @@ test('--trace with a directory writes one file per node, at the selected level',
 
 test('a node without --trace writes no trace and does no tracing work', () => {
   const traceOptionsOf = (args: readonly string[], env: Record<string, string>): unknown => {
-    const flags = parseNodeFlags('lin-kv', args, env);
-    return typeof flags === 'string' ? flags : flags.trace;
+    return parseNodeFlags(args, env)?.trace;
   };
   // Without a trace option, no observer is called for the core's steps.
   assert.equal(traceOptionsOf([], {}), null);

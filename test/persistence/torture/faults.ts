@@ -49,7 +49,7 @@ export async function runWithFault(library: string, fault: string, seed = 1): Pr
   const directory = join(folder, 'data');
   const log = join(folder, 'calls');
   try {
-    const program = repositoryFile('dist/test/persistence/torture/writing-node.js');
+    const program = repositoryFile('test/persistence/torture/writing-node.ts');
     const exit = await run(process.execPath, [program, directory, `${seed}`, '6'], {
       LD_PRELOAD: library,
       FAULT_DIRECTORY: directory,

@@ -1,6 +1,7 @@
 /** A node process in the identity simulation: a replica with its identity guard and file store. */
 
 import { Guard, type Standing } from '../../../src/cluster/identity/index.ts';
+import type { ClusterReplica } from '../../../src/cluster/replica/cluster-replica.ts';
 import { startReplica } from '../../../src/cluster/startup/start-replica.ts';
 import { type Network, sessionFormat } from '../../../src/cluster/transport/index.ts';
 import { mountDisk } from '../../../src/lab/model/disk/mounted-disk.ts';
@@ -11,7 +12,7 @@ import type { StateMachine } from '../../../src/machine/machine.ts';
 import { SessionMachine } from '../../../src/machine/sessions.ts';
 import { FileStore } from '../../../src/persistence/index.ts';
 import { defaultSettings, type RaftView } from '../../../src/raft/index.ts';
-import type { Clock, Replica } from '../../../src/replica/index.ts';
+import type { Clock } from '../../../src/replica/index.ts';
 
 export interface ProcessOptions {
   readonly node: string;
@@ -67,7 +68,7 @@ export class Process {
   readonly guard: Guard;
   readonly clock: NodeClock;
   /** Null until the store is loaded. */
-  replica: Replica<string, null, string> | null = null;
+  replica: ClusterReplica<string, null, string> | null = null;
   core: RaftView | null = null;
   /** Stands in for the scrub, which verifies the checksums of a real node's files. */
   checkFiles: () => Promise<void> = async () => {};
@@ -83,7 +84,7 @@ export class Process {
       disk,
       clock: this.clock,
       createId,
-      rejoinsAs: mayRejoin ? 'voter' : null,
+      mayRejoin,
       onChange: onAdmissionStatus,
       checkFiles: () => this.checkFiles(),
       onSaveFailed: (error) => onHalted(`${error?.message}`),

@@ -7,21 +7,20 @@ import { isDeep } from '../../support/tiers.ts';
 import { simulateIdentity } from './run.ts';
 
 test('simulated directory and address faults never mix cluster histories or lose a write', async () => {
-  const traceLines: string[] = [];
-  for (let seed = 1; seed <= (isDeep ? 100 : 12); seed++) {
-    const { violation, trace } = await simulateIdentity(seed);
-    assert.equal(violation, null, `seed ${seed}`);
-    traceLines.push(...trace);
-  }
-  for (const faultPattern of [
+  let missingFaults = [
     /an empty disk/,
     /its older copy/,
     /-clone\d+ starts/,
     /is redirected to b/,
     /quarantines its files/,
-  ]) {
-    assert.match(traceLines.join('\n'), faultPattern);
+  ];
+  const minSeeds = isDeep ? 100 : 12;
+  for (let seed = 1; seed <= minSeeds || (missingFaults.length > 0 && seed <= 50); seed++) {
+    const { violation, trace } = await simulateIdentity(seed);
+    assert.equal(violation, null, `seed ${seed}`);
+    missingFaults = missingFaults.filter((fault) => !trace.some((line) => fault.test(line)));
   }
+  assert.deepEqual(missingFaults, []);
 });
 
 test('simulate --identity prints the same trace for the same seed', async () => {

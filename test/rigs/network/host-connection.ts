@@ -4,11 +4,7 @@
  */
 
 import type { Checkpoint } from '../../../src/cluster/transport/gate.ts';
-import type {
-  ConnectionError,
-  NetworkPlace,
-  TcpNetworkOptions,
-} from '../../../src/cluster/transport/index.ts';
+import type { NetworkPlace, TcpNetworkOptions } from '../../../src/cluster/transport/index.ts';
 import {
   type Pong,
   ReceivingMeter,
@@ -25,9 +21,10 @@ import {
   maxRetryMs,
   pingIntervalMs,
 } from '../../../src/cluster/transport/tcp/options.ts';
+import { ConnectionError } from '../../../src/common/connection-error.ts';
 import { messageOf } from '../../../src/common/message-of.ts';
 import type { Cancel } from '../../../src/replica/index.ts';
-import type { Stream, Wire } from './wire.ts';
+import type { OnArrival, Stream, Wire } from './wire.ts';
 
 /** The options that a host shares with `TcpNetwork`. */
 export type HostOptions = Pick<TcpNetworkOptions, 'about' | 'admit' | 'introduction' | 'observer'>;
@@ -137,21 +134,25 @@ export class Connection {
     const handshake = this.#local.checkpoint?.greeting() ?? null;
     const paddingBytes = this.#isPadded ? helloPaddingBytes : 0;
     this.#stopPings = clock.every(pingIntervalMs, () => this.#checkBlockedHello(helloAtMs));
-    this.#sendFrame(remote, (handshake?.length ?? 0) + paddingBytes, () => {
+    const onHello = (): void => {
       this.#accept(remote, handshake);
       this.#sendFrame(this.#local, 0, () => {
         meter.recordRoundTrip(clock.now() - helloAtMs);
         open('bulk');
         this.#begin(remote);
       });
-    });
+    };
+    this.#write('main', (handshake?.length ?? 0) + paddingBytes, onHello, !this.#isPadded);
   }
 
   /** Gives up a hello frame that is stuck in an MTU black hole. */
   #checkBlockedHello(helloAtMs: number): void {
     const { place } = this.dialer;
     if (!this.#sockets.get('main')?.out.isBlocked()) return;
-    if (this.#isPadded && place.isLeaderless?.()) {
+    const hasOtherLink = this.dialer.connections
+      .values()
+      .some((it) => it.dialer === this.dialer && it.#isEstablished && !it.#isBroken);
+    if (place.needsLink?.(this.#options.to, hasOtherLink)) {
       this.#isPadded = false;
       this.break(0, firstRetryMs);
     } else if (place.clock.now() - helloAtMs >= maxHelloTimeoutMs) this.break(0, maxRetryMs);
@@ -260,19 +261,24 @@ export class Connection {
   }
 
   /** Sends a frame to the accepting host. `onDelivered` is null for a ping. */
-  #write(lane: Lane, bodyBytes: number, onDelivered: (() => void) | null): void {
+  #write(
+    lane: Lane,
+    bodyBytes: number,
+    onDelivered: (() => void) | null,
+    isInPieces = false,
+  ): void {
     const [socket, remote] = [this.#sockets.get(lane), this.#remote];
     if (socket === undefined || remote === null) return;
     socket.sending.recordWritten(headerBytes + bodyBytes);
     if (this.#isBroken) return;
-    socket.out.write(headerBytes + bodyBytes, (bytes, hasEnd) =>
+    const arrive: OnArrival = (bytes, hasEnd) =>
       this.#arrive(remote, () => {
         if (hasEnd) onDelivered?.();
         const arrival = { bytes, hasPing: onDelivered === null, hasEnd, isUnfinished: !hasEnd };
         const pong = socket.receiving.recordArrival(arrival, remote.host.place.clock.now());
         if (pong !== null) this.#sendPong(lane, socket, remote, pong);
-      }),
-    );
+      });
+    socket.out.write(headerBytes + bodyBytes, arrive, isInPieces);
   }
 
   #sendPong(lane: Lane, socket: Socket, remote: End, pong: Pong): void {
@@ -300,8 +306,8 @@ export class Connection {
     try {
       onDelivered();
     } catch (error) {
-      // A host rejects a connection by throwing a plain Error. A subclass, such as TypeError, indicates a bug.
-      if ((error as Error).constructor !== Error)
+      // A host rejects a connection by throwing a plain Error or a ConnectionError. A TypeError, say, indicates a bug.
+      if ((error as Error).constructor !== Error && !(error instanceof ConnectionError))
         throw new Error(messageOf(error), { cause: error });
       this.#reject(end);
     }

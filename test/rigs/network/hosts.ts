@@ -4,10 +4,10 @@
  */
 
 import type { Network, TcpNetwork } from '../../../src/cluster/transport/index.ts';
-import { ConnectionError } from '../../../src/cluster/transport/index.ts';
 import { LinkMeter } from '../../../src/cluster/transport/link-meter.ts';
 import type { DiscoveryReply } from '../../../src/cluster/transport/tcp/discovery.ts';
 import { maxClosedPortRetryMs, maxRetryMs } from '../../../src/cluster/transport/tcp/options.ts';
+import { ConnectionError } from '../../../src/common/connection-error.ts';
 import type { Rng } from '../../../src/lab/model/rng.ts';
 import type { Clock } from '../../../src/replica/index.ts';
 import {

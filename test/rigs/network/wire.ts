@@ -57,7 +57,8 @@ export type OnArrival = (bytes: number, isLast: boolean) => void;
 
 /** One direction of a connection. */
 export interface Stream {
-  write(bytes: number, arrive: OnArrival): void;
+  /** @param isInPieces whether the sender writes small packets, as `PacedWriter` does for a handshake */
+  write(bytes: number, arrive: OnArrival, isInPieces?: boolean): void;
   /** Whether an MTU black hole holds up the stream. */
   isBlocked(): boolean;
   /** Drops the bytes that were not sent yet. */
@@ -66,7 +67,7 @@ export interface Stream {
 
 interface Queue {
   readonly receiver: Clock;
-  writes: { remainingBytes: number; readonly arrive: OnArrival }[];
+  writes: { remainingBytes: number; readonly arrive: OnArrival; readonly isInPieces: boolean }[];
   /** The arrival time of the most recently sent packet. */
   arrivalMs: number;
 }
@@ -105,8 +106,8 @@ export class Wire {
       });
     }
     return {
-      write: (bytes, arrive) => {
-        queue.writes.push({ remainingBytes: bytes, arrive });
+      write: (bytes, arrive, isInPieces = false) => {
+        queue.writes.push({ remainingBytes: bytes, arrive, isInPieces });
         offer();
       },
       isBlocked: () => this.#blockedQueues.has(queue),
@@ -133,7 +134,7 @@ export class Wire {
     const write = queue?.writes[0];
     this.#isBusy = false;
     if (queue === undefined || write === undefined) return;
-    if (this.#isBlackHole && write.remainingBytes > blackHoleBytes) {
+    if (this.#isBlackHole && !write.isInPieces && write.remainingBytes > blackHoleBytes) {
       this.#readyQueues.delete(queue);
       this.#blockedQueues.add(queue);
       return this.#sendNext();

@@ -13,6 +13,7 @@ import { watchCreateRequest } from '../../../src/store/api/watch.ts';
 import { everything } from '../../../src/store/mvcc/ordered-map.ts';
 import { EngineVersions } from '../../../src/store/server/state/engine-versions.ts';
 import { type Attempt, attemptAt, connectAsRoot } from './attempt.ts';
+import { awaitBacklog } from './backlog.ts';
 import { isNoSpace, type RunContext } from './client.ts';
 import type { Cluster } from './cluster.ts';
 import type { Machine } from './machine.ts';
@@ -123,6 +124,7 @@ export class Audit {
     const [first, last] = [machines[0], machines.find(({ isKeptDown }) => isKeptDown)];
     if (!first || !last) return;
     if (this.#cluster.isMinority([last])) {
+      for (const machine of machines) await awaitBacklog(machine, this.#waitFor.bind(this));
       await this.#checkSizeEstimates(first);
       if (this.#context.plan.capacities !== null && this.#rng.chance(0.7))
         await this.#retryAt(first, 'freeing space while an initial member is down', clearAndPut);

@@ -4,6 +4,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { apiError } from '../../../src/store/api/errors.ts';
 import { MemoryShare } from '../../../src/store/rpc/memory-shares.ts';
+import { ReadSlots } from '../../../src/store/server/kv/read-slots.ts';
 import { Member } from '../../../src/store/server/member/member.ts';
 import { SpaceReports, verdicts } from '../../../src/store/server/space/reports.ts';
 import { RetainedHistory } from '../../../src/store/server/watches/retained-history.ts';
@@ -32,6 +33,17 @@ for (const [name, rule] of [
     assert.match(await firstViolation(plan, 1), rule);
   });
 }
+
+test('the store simulator detects a read that waits for a slot although no read is ahead of it', async (t) => {
+  const plan: PlanOverrides = {
+    gapMs: 500,
+    thresholds: { firstPairs: 1, stepPairs: 1, quickSteps: 0 },
+    steps: [...repeat(3, 'fill'), ...repeat(20, 'range')],
+  };
+  assert.equal(await firstViolation(plan, 1), 'nothing');
+  t.mock.method(ReadSlots.prototype, 'tryAcquire', () => null);
+  assert.match(await firstViolation(plan, 1), /^a request is rejected only under overload/);
+});
 
 test('the store simulator detects a leak in a memory pool', async (t) => {
   t.mock.method(MemoryShare.prototype, 'release', () => {});

@@ -11,8 +11,8 @@ import { type ApiErrorName, apiError } from '../../../src/store/api/errors.ts';
 import { codes } from '../../../src/store/rpc/grpc/status.ts';
 import type { CallError, Connection, Credentials } from './connection.ts';
 import type { Exemption } from './exemptions.ts';
-import type { MemberProcess } from './machine.ts';
-import { type State, sizeOf } from './model.ts';
+import { hasReached, type MemberProcess } from './machine.ts';
+import { operationsIn, type State, sizeOf } from './model.ts';
 import { type HistoryEntry, type ModelHistory, type Outcome, outcomeOf } from './model-history.ts';
 import { responseLimitMs, transferMs } from './network.ts';
 import { type Operation, type Read, type RpcResponse, tagField, type Write } from './operations.ts';
@@ -77,6 +77,11 @@ export const isError = ({ message }: CallError, name: ApiErrorName): boolean =>
 const needsSpace = ({ takesSpace, changes, revokes }: RejectableWrite): boolean =>
   Boolean(takesSpace || changes) || revokes !== undefined;
 
+const isRead = ({ method, changes }: OpenCall['operation']): boolean =>
+  method.startsWith('KV/Range') ||
+  (method === 'KV/Txn' &&
+    !(changes && operationsIn(changes).some((it) => it.requestPut || it.requestDeleteRange)));
+
 /** Whether an error is NOSPACE. Only the prefix is compared, because advice may be appended to the message. */
 export const isNoSpace = ({ message }: CallError): boolean =>
   message.startsWith(apiError('noSpace').message);
@@ -140,6 +145,7 @@ export class Client {
     const call = {
       connection: this.connection,
       method,
+      isRead: isRead(operation),
       text: open.text,
       requestBytes: request.length,
       startMs,
@@ -277,24 +283,22 @@ export class Client {
   /** Whether the call failed with an error that a member may return locally, without going through the log. */
   isRejectedLocally(
     operation: RejectableWrite & Pick<Write, 'isPermitted' | 'faults'>,
-    {
-      reply: { error },
-      local,
-      hasWaited,
-      call,
-    }: Pick<CompletedCall<unknown>, 'reply' | 'local' | 'hasWaited' | 'call'>,
+    { reply: { error }, local, call }: Pick<CompletedCall<unknown>, 'reply' | 'local' | 'call'>,
   ): boolean {
     const { world, plan, rejections } = this.context;
     if (error === undefined) return false;
-    if (isNoSpace(error)) return this.#isRejectedForSpace(operation, local, hasWaited);
+    if (isNoSpace(error)) return this.#isRejectedForSpace(operation, local);
     // Allow 30 bytes for the simulator's request tag and etcd's overhead, which count towards the size limit.
     if (isError(error, 'requestTooLarge'))
       return operation.request.length + 30 > plan.maxRequestBytes;
     if (error.code === codes.resourceExhausted) {
       const { process, frontend } = this.connection;
       world.reach('a request is rejected as overload');
-      if (process.spaceTimeoutMs === world.clock.now() && needsSpace(operation))
-        this.#checkSpaceTimeout(operation, local, hasWaited);
+      if (
+        hasReached(process, 'a write times out waiting for space', world.clock.now()) &&
+        needsSpace(operation)
+      )
+        this.#checkSpaceTimeout(operation, local);
       else if (
         operation.takesSpace &&
         frontend.machine.leases.bytes > process.thresholds.leasesBytes
@@ -312,29 +316,25 @@ export class Client {
   }
 
   /**
-   * Whether a call has queued behind a scan that is still running. With steps of one key and the slow event loop of a
+   * Whether a read has queued behind a scan that is still running. With steps of one key and the slow event loop of a
    * busy member, scanning a thousand keys can outlast a timeout.
    */
-  #hasWaitedForLongRead({ startMs, timeoutMs }: CompletedCall<unknown>['call']): boolean {
+  #hasWaitedForLongRead(call: CompletedCall<unknown>['call']): boolean {
+    const { startMs, timeoutMs } = call;
     const { world, openCalls } = this.context;
     const isAhead = (open: OpenCall): boolean =>
-      open.process === this.connection.process &&
-      open.startMs <= startMs &&
-      open.operation.method.startsWith('KV/');
+      open.process === this.connection.process && open.startMs <= startMs && isRead(open.operation);
     return (
+      call.isRead &&
       world.clock.now() - startMs >= timeoutMs / 2 &&
-      world.hasReachedSince('a read waits for a long slot', startMs) &&
+      hasReached(this.connection.process, 'a read waits for a long slot', startMs) &&
       openCalls.values().some(isAhead)
     );
   }
 
-  #isRejectedForSpace(
-    write: RejectableWrite,
-    states: readonly State[],
-    hasWaited: boolean,
-  ): boolean {
+  #isRejectedForSpace(write: RejectableWrite, states: readonly State[]): boolean {
     const { world, space } = this.context;
-    if (this.#isOverQuota(write, states, hasWaited)) {
+    if (this.#isOverQuota(write, states)) {
       world.reach('a write is rejected for exceeding the quota');
       return true;
     }
@@ -344,24 +344,22 @@ export class Client {
     return true;
   }
 
-  #checkSpaceTimeout(write: RejectableWrite, states: readonly State[], hasWaited: boolean): void {
-    if (this.#isOverQuota(write, states, hasWaited)) return;
-    const { space, openCalls } = this.context;
-    const { process } = this.connection;
+  #checkSpaceTimeout(write: RejectableWrite, states: readonly State[]): void {
+    if (this.#isOverQuota(write, states)) return;
+    const { world, modelHistory, space, openCalls } = this.context;
+    const { process, frontend } = this.connection;
+    // Until a member has collected its garbage, it counts data that is already compacted.
+    const history = modelHistory.entries.map(({ state }) => state);
+    if (!frontend.machine.size.isSizeExact && this.#isOverQuota(write, history))
+      return void world.recordExemption('unmeasured');
     const open = [...openCalls]
       .filter((call) => call.process === process)
       .map((it) => it.operation);
     space.checkLongWait(process.name, write, states, open.filter(needsSpace));
   }
 
-  #isOverQuota(write: RejectableWrite, states: readonly State[], hasWaited: boolean): boolean {
-    const { world, plan, modelHistory } = this.context;
-    const exceedsQuota = (state: State): boolean => sizeOf(state) > plan.quotaBytes;
-    if (!write.takesSpace) return false;
-    if (states.some(exceedsQuota)) return true;
-    // Until a member has measured its size or collected its garbage, it may count data that is already compacted.
-    const hasExceeded = hasWaited && modelHistory.entries.some(({ state }) => exceedsQuota(state));
-    return hasExceeded && world.recordExemption('unmeasured');
+  #isOverQuota({ takesSpace }: RejectableWrite, states: readonly State[]): boolean {
+    return Boolean(takesSpace) && states.some((it) => sizeOf(it) > this.context.plan.quotaBytes);
   }
 
   #isRejectedForUser(

@@ -18,7 +18,7 @@ export const exemptions = {
     'the outcome of a grant with a chosen ID is unknown, because its lease has ended before the response',
   shortDeadline: 'a call with a short timeout is dropped after at least half of that time',
   longRead:
-    'a call is dropped after half of its timeout, while it waits for the slot of an earlier long read',
+    'a read is dropped after half of its timeout, while it waits for the slot of an earlier long read',
   memoryLimit: 'a request is rejected because a memory pool is exhausted',
   leaseLimit: 'a request is rejected because the leases exceed their memory budget',
   invalidToken: 'an auth token is rejected, because a member loses its tokens when it restarts',
@@ -59,9 +59,8 @@ export const exemptions = {
   // Exemptions from the disk space checks.
   ignoredMessage:
     'a message is sent again to a member that had no disk space for it, or too many entries left to apply',
-  fullLeaderWait: 'a write times out while the leader frees space or transfers leadership',
   reservedSpace:
-    'a write times out because space is reserved for writes that a voter has not applied yet',
+    'a write times out while the leader or a quorum lacks space for it and for the writes that are not applied yet',
   fullLeader: 'an election is held because the leader is low on disk space',
   hiddenLimit: 'a disk counts as full for a while after ENOSPC, although it reports free space',
   externallyFilled:

@@ -88,7 +88,7 @@ export function simulatedHost({
       dirname(path) === volume.dataDir
         ? mountTables(mount, path)
         : mountFolder(mount, path, observer),
-    statfs: async () => ({ bsize: 1, blocks: volume.capacityBytes, bavail: volume.reportedBytes }),
+    statfs: async () => ({ frsize: 1, blocks: volume.capacityBytes, bavail: volume.reportedBytes }),
     diskLimits: new Map(),
     network: (options) => ({
       ...hosts.networkAt(

@@ -71,9 +71,15 @@ export interface MemberProcess {
     'snapshots' | 'largeRevisions' | 'measurements' | 'undeferredCopies',
     number
   >;
-  /** When a write last timed out waiting for disk space. Load shedding returns the same error. */
-  spaceTimeoutMs: number;
+  /** When this process last reached each mode. */
+  readonly reachedMs: Map<Mode, number>;
 }
+
+export const hasReached = (
+  process: MemberProcess | null | undefined,
+  mode: Mode,
+  sinceMs: number,
+): boolean => (process?.reachedMs.get(mode) ?? Number.NEGATIVE_INFINITY) >= sinceMs;
 
 export const peerUrlOf = (name: string): string => `http://${name}:2380`;
 
@@ -177,8 +183,7 @@ export class Machine {
         onMode: (mode) => {
           if (mode === 'a revision is too large for a watch') process.counts.largeRevisions++;
           if (mode === 'the size is measured') process.counts.measurements++;
-          if (mode === 'a write times out waiting for space')
-            process.spaceTimeoutMs = world.clock.now();
+          process.reachedMs.set(mode, world.clock.now());
           if (mode === 'a message is dropped for lack of space')
             this.lastDropMs = world.clock.now();
           if (mode === 'the member waits for space') this.onNoSpace();
@@ -205,7 +210,7 @@ export class Machine {
         measurements: 0,
         undeferredCopies: 0,
       },
-      spaceTimeoutMs: Number.NEGATIVE_INFINITY,
+      reachedMs: new Map(),
     };
     this.process = process;
     this.#run(process).then(

@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
-import { RelayingTransport } from '../../../src/replica/index.ts';
+import { Router } from '../../../src/replica/index.ts';
 import { LeaseClock } from '../../../src/store/server/leases/lease-clock.ts';
 import { Connection } from '../network/host-connection.ts';
 import { type Link, perfectLink, Wire } from '../network/wire.ts';
@@ -109,12 +109,12 @@ test('sudden packet loss causes no election with --election-timeout=1000', async
 });
 
 function sendAppendsTwice(t: TestContext): void {
-  const { send } = RelayingTransport.prototype;
-  const twice: typeof send = function (this: typeof RelayingTransport.prototype, message) {
-    send.call(this, message);
-    if (message.kind === 'appendRequest') send.call(this, message);
+  const { send } = Router.prototype;
+  const twice: typeof send = function (this: typeof Router.prototype, ...args) {
+    send.apply(this, args);
+    if (args[2][0]?.kind === 'appendRequest') send.apply(this, args);
   };
-  t.mock.method(RelayingTransport.prototype, 'send', twice);
+  t.mock.method(Router.prototype, 'send', twice);
 }
 
 test('the store simulator detects a large entry that is sent twice', async (t) => {

@@ -91,6 +91,11 @@ export function streamedRange(request: kv.RangeRequest): Read<kv.RangeResponse> 
     ...read,
     method: 'KV/RangeStream',
     text: read.text.replace('Range', 'RangeStream'),
+    expectedResponse(model, state) {
+      const response = read.expectedResponse(model, state) as Partial<kv.RangeResponse>;
+      if (!keysOnly) return response;
+      return { ...response, kvs: (response.kvs ?? []).map((pair) => ({ ...pair, lease: 0n })) };
+    },
     join: (messages) =>
       messages.map((each) =>
         kv.rangeResponse.encode(kv.rangeStreamResponse.decode(each).rangeResponse ?? {}),

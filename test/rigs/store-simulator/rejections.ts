@@ -9,7 +9,7 @@ import type { Cluster } from './cluster.ts';
 import type { CallError, Connection } from './connection.ts';
 import { isSlowToApply } from './elections.ts';
 import type { Exemption } from './exemptions.ts';
-import type { Machine } from './machine.ts';
+import { hasReached, type Machine } from './machine.ts';
 import type { SpaceRules } from './space-rules.ts';
 import type { World } from './world.ts';
 
@@ -17,6 +17,8 @@ import type { World } from './world.ts';
 export interface FailedCall {
   readonly connection: Connection;
   readonly method: string;
+  /** Whether the call is a range, or a transaction without a put or a deletion. */
+  readonly isRead: boolean;
   readonly text: string;
   readonly requestBytes: number;
   readonly startMs: number;
@@ -60,22 +62,24 @@ export class RejectionRules {
   }
 
   /** A leader refuses a forwarded command for which it has no disk space. */
-  #causeAtLeader({ connection, method }: FailedCall): Exemption | null {
-    if (!/^KV\/(Put|DeleteRange|Txn|Compact)$|^Lease\/Lease(Grant|Revoke)$/.test(method))
+  #causeAtLeader({ connection, method, isRead }: FailedCall): Exemption | null {
+    if (isRead || !/^KV\/(Put|DeleteRange|Txn|Compact)$|^Lease\/Lease(Grant|Revoke)$/.test(method))
       return null;
     const { leader } = this.#cluster;
     const isForwarded = leader !== null && leader.name !== connection.process.name;
     return isForwarded && this.#space.isLowOnSpace(leader) ? 'fullDiskOnPath' : null;
   }
 
-  #causeOfUnavailable({ connection, method, startMs }: FailedCall): Exemption | null {
+  #causeOfUnavailable({ connection, method, isRead, startMs }: FailedCall): Exemption | null {
     if (!connection.isOpen) return 'closedConnection';
     const { machines, elections, activeFaults } = this.#cluster;
     const faulty = machines.filter(({ name }) => activeFaults.has(name, startMs));
     if (connection.process.isFaulty() || this.#disrupts(faulty, connection)) return 'faultOnPath';
     const machine = machines.find(({ name }) => name === connection.process.name) as Machine;
     if (elections.wasLeaderless(machine, startMs)) return 'noLeader';
-    if (this.#world.hasReachedSince('a result is omitted', startMs)) return 'omittedResult';
+    const answering = [connection.process, this.#cluster.leader?.process];
+    if (!isRead && answering.some((it) => hasReached(it, 'a result is omitted', startMs)))
+      return 'omittedResult';
     if (method.startsWith('Cluster/') && faulty.length > 0) return 'unsafeMembership';
     if (this.#disrupts([...faulty, ...machines.filter(isSlowToApply)], connection))
       return 'slowApply';

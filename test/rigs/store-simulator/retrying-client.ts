@@ -9,7 +9,7 @@ import { retriedByGo } from '../../../src/store/server/member/outage.ts';
 import { connectAsRoot } from './attempt.ts';
 import { type Client, isNoSpace, type Reply, type RunContext } from './client.ts';
 import type { CallError } from './connection.ts';
-import type { Machine } from './machine.ts';
+import { hasReached, type Machine } from './machine.ts';
 import { put, range } from './operations.ts';
 
 const name = 'a retrying client';
@@ -84,13 +84,19 @@ export class RetryingClient {
       const isRetried = kind.isRetried(error);
       // On a full disk, a put that waits for space in vain gets `too many requests` instead of NOSPACE.
       const lackedSpace =
-        kind === write && root.connection.process.spaceTimeoutMs === world.clock.now();
-      if (
-        !isRetried &&
-        (lackedSpace || kind.isExcused(error)) &&
-        world.recordExemption('notRetriable')
-      )
-        break;
+        kind === write &&
+        hasReached(
+          root.connection.process,
+          'a write times out waiting for space',
+          world.clock.now(),
+        );
+      // A member answers at once if its disk fails a read, so if all disks do, a client soon runs out of attempts.
+      const hasNoDisk =
+        attempt === maxAttempts &&
+        error.message.includes('cannot be read: EIO') &&
+        this.#machines.every(({ volume }) => volume.readFailure > 0);
+      const isExcused = isRetried ? hasNoDisk : lackedSpace || kind.isExcused(error);
+      if (isExcused && world.recordExemption('notRetriable')) break;
       if (!isRetried || attempt === maxAttempts)
         return world.fail(rule, `${kind.what} fails after ${attempt} attempts: ${error.message}`);
       if (attempt % quorum === 0) await world.sleep(backoffMs);

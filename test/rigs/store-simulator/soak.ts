@@ -13,6 +13,6 @@ export const soakStore = (options: SeedsOptions<StoreResult>): Promise<void> =>
   runSeeds(options, {
     taskOf: (seed) => seed,
     run: runStoreSeed,
-    worker: new URL('./store-soak-worker.js', import.meta.url),
+    worker: new URL('./store-soak-worker.ts', import.meta.url),
     isFailure: ({ violation }) => violation !== null,
   });

@@ -165,11 +165,8 @@ export class SpaceRules {
   ): void {
     const sinceMs = this.#world.clock.now() - maxReportAgeMs;
     const hasLed = (machine: Machine): boolean => (this.#ledMs.get(machine) ?? sinceMs) > sinceMs;
-    const short = this.#shortMembers(write, states, 0);
-    if (this.#blockMajority(name, short)) return;
-    if (short.some(hasLed)) return void this.#world.recordExemption('fullLeaderWait');
-    const reserved = this.#shortMembers(write, states, this.#reservedBytes(open));
-    if (this.#blockMajority(name, reserved) || reserved.some(hasLed))
+    const short = this.#shortMembers(write, states, this.#reservedBytes(open));
+    if (this.#blockMajority(name, short) || short.some(hasLed))
       return void this.#world.recordExemption('reservedSpace');
     this.#fail(
       'a write waits for space only when space is short',

@@ -15,6 +15,7 @@ import {
   type PlanOverrides,
   repeat,
 } from './directed-plans.ts';
+import { simulateStore } from './run.ts';
 import { World } from './world.ts';
 
 const singleMemberPlan: PlanOverrides = { ...fullDiskPlan, initialMembers: 1 };
@@ -120,4 +121,10 @@ test('a cluster keeps working after it adds a member whose disk barely holds the
     steps: ['addMember', 'flood'],
   };
   assert.equal(await firstViolation(overrides, 4), 'nothing');
+});
+
+test('a follower whose long keys slow it down and fill its disk catches up while an initial member is down', async () => {
+  const { violation, exempted } = await simulateStore(17_100_064);
+  assert.equal(violation, null);
+  assert.ok(exempted.has('longKeys'));
 });

@@ -2,6 +2,7 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { codes } from '../../../src/store/rpc/grpc/status.ts';
 import { userAgent } from '../../../src/store/rpc/grpc/user-agent.ts';
 import { WriteBatches } from '../../../src/store/server/batching/write-batches.ts';
 import { Health } from '../../../src/store/server/health/health.ts';
@@ -214,4 +215,24 @@ test("the store simulator detects a learner's fault that blocks the voters", asy
   });
   const fault = { kind: 'a frozen disk', target: 'learner', restarts: false } as const;
   assert.match(await firstViolationWith(fault, 30), /^a faulty minority never blocks the majority/);
+});
+
+test("the store simulator excuses read errors that use up a client's retries only while all disks fail", async (t) => {
+  const planWith = (kind: FaultKind): PlanOverrides => ({
+    initialMembers: 1,
+    thresholds: { memtableBytes: 4000, cacheBytes: 0 },
+    steps: repeat(5, 'fill'),
+    transientFaults: [{ kind, target: 'all', restarts: false, repeats: true }],
+  });
+  assert.equal(await firstViolation(planWith('failing reads'), 3), 'nothing');
+  const { call } = Connection.prototype;
+  const failRetriedReads: typeof call = function (this: Connection, path, options) {
+    if (!path.endsWith('/Range') || !('client-api-version' in this.metadata))
+      return call.call(this, path, options);
+    const error = { code: codes.unavailable, message: 'a table cannot be read: EIO' };
+    return call.call(this, path, { ...options, onEnd: () => options.onEnd(error) });
+  };
+  t.mock.method(Connection.prototype, 'call', failRetriedReads);
+  t.mock.method(RejectionRules.prototype, 'checkUnavailable', () => {});
+  assert.match(await firstViolation(planWith('a slow disk'), 3), /a read fails after 100 attempts/);
 });

@@ -146,6 +146,7 @@ export class WatchStream {
   #asCall(requestBytes = 0): Omit<FailedCall, 'error'> {
     const { connection, context, name } = this.client;
     return {
+      isRead: true,
       connection,
       method: watchOperation.method,
       text: `${name}: Watch`,

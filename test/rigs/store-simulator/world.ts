@@ -81,7 +81,6 @@ export class World {
   hasDivergence = false;
 
   #firstDayMs = Date.UTC(2026, 0);
-  readonly #reachedMs = new Map<CoveragePoint, number>();
   /** For each coverage point, an action to run the next time it is reached. */
   readonly #onReach = new Map<CoveragePoint, () => void>();
 
@@ -119,15 +118,10 @@ export class World {
 
   reach(mode: CoveragePoint): void {
     this.reached.set(mode, (this.reached.get(mode) ?? 0) + 1);
-    this.#reachedMs.set(mode, this.clock.now());
     const action = this.#onReach.get(mode);
     if (action === undefined) return;
     this.#onReach.delete(mode);
     this.clock.after(0, action);
-  }
-
-  hasReachedSince(mode: CoveragePoint, sinceMs: number): boolean {
-    return (this.#reachedMs.get(mode) ?? Number.NEGATIVE_INFINITY) >= sinceMs;
   }
 
   /** Records that a check was waived under the given exemption. Returns true, for use in conditions. */

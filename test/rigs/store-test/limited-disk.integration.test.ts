@@ -44,7 +44,7 @@ test('a size-limited test disk accepts exactly as many bytes as statfs reports a
   const directory = mkdtempSync(join(tmpdir(), 'raftwright-limited-disk-'));
   t.after(() => rmSync(directory, { recursive: true }));
   const limit = { directory, sizeBytes: 65_536, takenBytes: 4096 };
-  const disk = repositoryFile('dist/test/rigs/store-test/preload.js');
+  const disk = repositoryFile('test/rigs/store-test/preload.ts');
   const { stdout, stderr } = spawnSync(
     process.execPath,
     ['--import', disk, '--input-type=module', '--eval', program],

@@ -131,7 +131,7 @@ Object.assign(promises, {
     if (limit === null) return real;
     const free = freeBytes(limit) / blockBytes;
     const blocks = limit.sizeBytes / blockBytes;
-    return { ...real, bsize: blockBytes, blocks, bfree: free, bavail: free };
+    return { ...real, frsize: blockBytes, blocks, bfree: free, bavail: free };
   },
 });
 

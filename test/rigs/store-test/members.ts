@@ -23,8 +23,8 @@ export interface MembersOptions {
   readonly clock: Clock;
 }
 
-const raftwrightBin = fileURLToPath(new URL('../../../../bin/raftwright', import.meta.url));
-const preload = new URL('./preload.js', import.meta.url).href;
+const raftwrightBin = fileURLToPath(new URL('../../../bin/raftwright', import.meta.url));
+const preload = new URL('./preload.ts', import.meta.url).href;
 
 /** The members' `--snapshot-count`. It is low, so that they often restart from a snapshot, or receive one. */
 const snapshotEntries = 50;

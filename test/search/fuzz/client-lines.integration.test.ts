@@ -93,7 +93,9 @@ async function repliesTo(chunks: readonly Uint8Array[]): Promise<Replies> {
     const code = body.type === 'error' ? Number(body['code']) : null;
     if (code !== null)
       assert.equal(typeof body['text'], 'string', 'an error reply must have a text field');
-    add(replies, dest, body['in_reply_to'], code);
+    // Concurrent requests may take effect in any order, so a missing key or a failed comparison counts as a result.
+    const isResult = code === 20 || (code === 22 && !String(body['text']).includes('init'));
+    add(replies, dest, body['in_reply_to'], isResult ? null : code);
   }
   await node.end();
   return replies;

@@ -4,7 +4,7 @@ import assert from 'node:assert/strict';
 import process from 'node:process';
 import { UsageError } from '../../../src/cli/exit-status.ts';
 import { parseTestFlags } from '../../../src/lab/cli/test-command.ts';
-import { parseNodeFlags } from '../../../src/maelstrom/cli/node-flags.ts';
+import { parseNodeFlags } from '../../../src/maelstrom/node-flags.ts';
 import { main } from '../../../src/main.ts';
 import type { Random } from '../../../src/raft/index.ts';
 import { repositoryFile } from '../../support/process.ts';
@@ -23,7 +23,7 @@ const testFlags = [
   ...['--workload', '-w', '--bin', '--node-count', '--nodes', '--time-limit', '--rate'],
   ...['--concurrency', '--latency', '--latency-dist', '--nemesis', '--nemesis-interval'],
   ...['--log-stderr', '--log-net-send', '--log-net-recv', '--test-count', '--seed', '--store'],
-  ...['--availability', '--topology', '--help', '-h', '--strict', '--version'],
+  ...['--availability', '--topology', '--help', '-h', '--version'],
 ];
 
 /** Realistic arguments. */
@@ -41,7 +41,7 @@ const plausibleArguments: readonly (readonly string[])[] = [
   ['--log-stderr'],
 ];
 
-const nodeFlags = ['--metrics-port', '--request-timeout', '--seed', '--help', '--version'];
+const nodeFlags = ['--metrics-port', '--request-timeout', '--seed', '--help', '--election-timeout'];
 
 const values = [
   ...['lin-kv', 'echo', 'n1,n2,n3', 'n1,,n2', '4n', '2n', '10', '5n', 'partition', 'none'],
@@ -114,15 +114,13 @@ fuzz<string[]>({
   seeds: 375,
   generate(random) {
     const command = pick(random, 'test', 'test', 'check', 'help', '--help', randomText(random));
-    if (withProbability(random, 0.2))
-      return ['check', pick(random, ...files, randomText(random)), '--strict'];
+    if (withProbability(random, 0.2)) return ['check', pick(random, ...files, randomText(random))];
     const args = randomArguments(random, testFlags);
     return withProbability(random, 0.95) ? [command, ...args] : args;
   },
   async check(args) {
     // Long-running commands are not executed. The targets below fuzz only their flag parsing.
-    if (args[0] === 'test' && !args.some((arg) => ['--help', '-h', '--strict'].includes(arg)))
-      return;
+    if (args[0] === 'test' && !args.some((arg) => ['--help', '-h'].includes(arg))) return;
     if (args[0] === 'test' && args.includes('--')) return;
     const { status, output } = await runQuietly(args);
     assert.ok([0, 254].includes(status), `unexpected exit status ${status}`);
@@ -174,12 +172,11 @@ fuzz<string[]>({
   async check(args) {
     let flags: ReturnType<typeof parseNodeFlags>;
     try {
-      flags = parseNodeFlags('lin-kv', args, {});
+      flags = parseNodeFlags(args, {});
     } catch (error) {
       return checkMessage(error);
     }
-    if (typeof flags === 'string')
-      return assert.ok(flags.trim() !== '', 'the help text must not be empty');
+    if (flags === null) return;
     const { metricsPort, requestTimeoutMs, seed } = flags;
     const within = (value: number, min: number, max: number): boolean =>
       Number.isInteger(value) && value >= min && value <= max;
@@ -188,6 +185,6 @@ fuzz<string[]>({
       requestTimeoutMs === null || within(requestTimeoutMs, 1, 3_600_000),
       'request-timeout',
     );
-    assert.ok(within(seed, 0, 2 ** 32 - 1), 'seed');
+    assert.ok(seed === null || within(seed, 0, 2 ** 32 - 1), 'seed');
   },
 });

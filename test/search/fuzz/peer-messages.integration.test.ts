@@ -19,7 +19,7 @@ import { type GeneratedMessage, randomPeerMessage } from './peer-grammar.ts';
 type Message = PeerMessage<unknown, unknown>;
 
 function parse(kind: PeerMessageKind, fields: Fields): Message {
-  return parsePeerMessage<unknown, unknown>(kind, 'n2', 'n1', fields, linKvWireFormat);
+  return parsePeerMessage<unknown, unknown>('n2', 'n1', { ...fields, type: kind }, linKvWireFormat);
 }
 
 /** Returns a message's fields after a round trip through serialization. */

@@ -9,13 +9,10 @@ import { setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
 import { parseJson } from '../../../src/machine/json.ts';
 import type { Body } from '../../../src/maelstrom/message.ts';
-import { parsePackets } from '../../../src/maelstrom/transport/peer-packets.ts';
+import { unseal } from '../../../src/maelstrom/transport/envelope.ts';
 import { createRandom, type Fields, nextInteger, type Random } from '../../../src/raft/index.ts';
-import {
-  type PeerMessageKind,
-  parsePeerMessage,
-  peerMessageKinds,
-} from '../../../src/replica/index.ts';
+import { parsePeerMessage, peerMessageKinds } from '../../../src/replica/index.ts';
+import { parsePacket } from '../../../src/replica/relaying/packet-fields.ts';
 import { linKvWireFormat } from '../../maelstrom/lin-kv-formats.ts';
 import { peerMessageFields } from '../../replica/message-fields.ts';
 import { FuzzedNode, maxLineBytes } from './fuzzed-node.ts';
@@ -66,7 +63,7 @@ function clientLine(random: Random, at: number): string {
 function canParse(kind: string, src: string, body: Fields): boolean {
   if (!(peerMessageKinds as readonly string[]).includes(kind)) return false;
   try {
-    parsePeerMessage<unknown, unknown>(kind as PeerMessageKind, src, 'n1', body, linKvWireFormat);
+    parsePeerMessage<unknown, unknown>(src, 'n1', { ...body, type: kind }, linKvWireFormat);
     return true;
   } catch {
     return false;
@@ -75,10 +72,8 @@ function canParse(kind: string, src: string, body: Fields): boolean {
 
 /** Whether a peer can parse everything in a message. */
 function canParseAll(src: string, body: Body): boolean {
-  return parsePackets(body).every((packet) => {
-    if (packet.kind === 'probe') return true;
-    return canParse(packet.payload.type, src, packet.payload);
-  });
+  const packet = parsePacket(body);
+  return packet.kind === 'probe' || unseal(src, 'n1', packet.payload, linKvWireFormat).length > 0;
 }
 
 /** Counts the lines that are well-formed peer messages. Only those may reach the replica. */

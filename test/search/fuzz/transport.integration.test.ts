@@ -4,9 +4,9 @@ import assert from 'node:assert/strict';
 import { type Handshake, parseHandshake } from '../../../src/cluster/identity/handshake.ts';
 import { mergeRecords } from '../../../src/cluster/identity/record.ts';
 import {
+  binaryPeerFormat,
   decodePacket,
   encodePacket,
-  parseMessageFields,
 } from '../../../src/cluster/transport/packets.ts';
 import {
   FrameError,
@@ -18,6 +18,7 @@ import { loggedFormat } from '../../../src/library/machine/logged-command.ts';
 import { jsonFormat } from '../../../src/machine/json-format.ts';
 import { asNodeId, nextInteger, type Random } from '../../../src/raft/index.ts';
 import type { Packet } from '../../../src/replica/index.ts';
+import { parsePeerMessage } from '../../../src/replica/parse-peer-message.ts';
 import type { TypedFields } from '../../../src/replica/relaying/packet-fields.ts';
 import { jsonValue, pick, randomArray, randomText, withProbability } from './generators.ts';
 import { fuzz } from './harness.ts';
@@ -133,7 +134,10 @@ fuzz<Uint8Array>({
     assert.deepEqual(decodePacket(encodePacket(packet)), packet);
     if (packet.kind === 'probe') return;
     try {
-      assert.equal(parseMessageFields('b', 'a', packet.payload, loggedFormat).from, 'b');
+      assert.equal(
+        parsePeerMessage('b', 'a', packet.payload, binaryPeerFormat(loggedFormat)).from,
+        'b',
+      );
     } catch (error) {
       assert.ok(error instanceof Error && !(error instanceof RangeError), String(error));
     }

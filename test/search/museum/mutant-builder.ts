@@ -1,15 +1,7 @@
-/** Compiles all seeded bugs in one compiler run. Each mutated file is placed next to its original. */
+/** Type-checks all seeded bugs in one compiler run, and makes copies of the repository that have one bug each. */
 
 import { execFile } from 'node:child_process';
-import {
-  cpSync,
-  mkdirSync,
-  mkdtempSync,
-  readFileSync,
-  rmSync,
-  symlinkSync,
-  writeFileSync,
-} from 'node:fs';
+import { cpSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
@@ -19,9 +11,9 @@ import { mutate, type SeededBug } from './seeded-bug.ts';
 
 const run = promisify(execFile);
 
-/** `raft/reads.ts` with bug 3 is compiled as `raft/reads.mutant-3.ts`. */
-function nameOf({ file, number }: SeededBug, extension: string): string {
-  return file.replace(/\.ts$/, `.mutant-${number}${extension}`);
+/** `raft/reads.ts` with bug 3 is checked as `raft/reads.mutant-3.ts`. */
+function nameOf({ file, number }: SeededBug): string {
+  return file.replace(/\.ts$/, `.mutant-${number}.ts`);
 }
 
 /** A mutated file may have unused imports and variables, but must otherwise type-check. */
@@ -29,7 +21,8 @@ const configuration = {
   extends: './repository.json',
   compilerOptions: {
     rootDir: '.',
-    outDir: 'dist',
+    noEmit: true,
+    emitDeclarationOnly: false,
     declaration: false,
     isolatedDeclarations: false,
     noUnusedLocals: false,
@@ -37,6 +30,9 @@ const configuration = {
   },
   include: ['src', 'test'],
 };
+
+/** Leaves out the tools that the tests install. */
+const isSource = (path: string): boolean => !/\/(node_modules|etcd\/bin)$/.test(path);
 
 export class MutantBuilder {
   readonly #directory: string;
@@ -49,7 +45,7 @@ export class MutantBuilder {
   }
 
   /**
-   * Compiles the project and the seeded bugs.
+   * Applies the seeded bugs, and checks their types.
    *
    * @throws StaleBugError when a bug no longer applies to the source.
    * @throws Error with the compiler's output when a mutated file does not compile.
@@ -59,12 +55,15 @@ export class MutantBuilder {
     const builder = new MutantBuilder(directory);
     process.once('exit', () => builder.close());
     try {
-      for (const folder of ['src', 'test', 'course']) {
-        cpSync(repositoryFile(folder), join(directory, folder), { recursive: true });
+      for (const folder of ['src', 'test', 'course', 'examples']) {
+        cpSync(repositoryFile(folder), join(directory, folder), {
+          recursive: true,
+          filter: isSource,
+        });
       }
       for (const bug of seededBugs) {
         const text = readFileSync(join(directory, 'src', bug.file), 'utf8');
-        writeFileSync(join(directory, 'src', nameOf(bug, '.ts')), mutate(bug, text));
+        writeFileSync(join(directory, 'src', nameOf(bug)), mutate(bug, text));
       }
       await builder.#compile();
     } catch (error) {
@@ -92,41 +91,22 @@ export class MutantBuilder {
     // Builds are reused, because copying all files takes longer than detecting a bug.
     const build = this.#idle.pop() ?? this.#makeBuild();
     const install = (name: string, file: string): void =>
-      cpSync(join(this.#directory, 'dist/src', name), join(build.directory, 'dist/src', file));
-    const file = bug?.file.replace(/\.ts$/, '.js') ?? null;
+      cpSync(join(this.#directory, 'src', name), join(build.directory, 'src', file));
     try {
-      if (bug !== null && file !== null) install(nameOf(bug, '.js'), file);
+      if (bug !== null) install(nameOf(bug), bug.file);
       return await use(build);
     } finally {
-      if (file !== null) install(file, file);
+      if (bug !== null) install(bug.file, bug.file);
       this.#idle.push(build);
     }
   }
 
   #makeBuild(): Build {
     const directory = join(this.#directory, `build-${++this.#builds}`);
-    cpSync(join(this.#directory, 'dist'), join(directory, 'dist'), {
-      recursive: true,
-      filter: (path) => !path.includes('.mutant-'),
-    });
-    // Browser scripts have a separate build step, so they are copied from the repository.
-    const scripts = ['lab/show', 'observe'].map((folder) => `dist/src/${folder}/pages/browser`);
-    for (const name of ['package.json', 'bin', ...scripts]) {
-      cpSync(repositoryFile(name), join(directory, name), { recursive: true });
-    }
-    // Not bundled, so that a changed file takes effect.
-    mkdirSync(join(directory, 'dist/programs'));
-    for (const [program, file] of [
-      ['raftwright.js', 'main'],
-      ['raft-node.js', 'maelstrom/cli/raft-node'],
-      ['member-thread.mjs', 'store/thread/main'],
-    ]) {
-      const text = `export * from '../src/${file}.js';\n`;
-      writeFileSync(join(directory, `dist/programs/${program}`), text);
-    }
-    for (const name of ['src', 'test', 'docs', 'course']) {
+    for (const name of ['src', 'test', 'course', 'examples', 'bin', 'dist/browser', 'package.json'])
+      cpSync(repositoryFile(name), join(directory, name), { recursive: true, filter: isSource });
+    for (const name of ['docs', 'node_modules'])
       symlinkSync(repositoryFile(name), join(directory, name));
-    }
     return { directory };
   }
 

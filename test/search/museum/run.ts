@@ -1,7 +1,7 @@
 /**
  * Runs detectors on seeded bugs, and reports which detector found which bug, after how many seeds:
  *
- *     node dist/test/search/museum/run.js [--nets rules,stories] [--exhibits 3,36] [--seeds N] [--jobs N]
+ *     node test/search/museum/run.ts [--nets rules,stories] [--exhibits 3,36] [--seeds N] [--jobs N]
  *       [--quick] [--write]
  *
  * --nets selects detectors, and --exhibits selects bugs. With --quick, only the tests in each bug's `caughtBy` run, as

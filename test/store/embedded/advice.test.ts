@@ -4,7 +4,7 @@ import assert from 'node:assert/strict';
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { ConnectionError } from '../../../src/cluster/transport/index.ts';
+import { ConnectionError, connectionErrorCodes } from '../../../src/common/connection-error.ts';
 import {
   bareSetting,
   ctl,
@@ -77,34 +77,8 @@ test('messages of an embedded member adapt to the options and flags that were pa
 });
 
 function* remedies(): Iterable<Text> {
-  const failures = [
-    ...(
-      [
-        'portClosed',
-        'nameNotFound',
-        'unreachable',
-        'hungUp',
-        'tlsHungUp',
-        'otherProtocol',
-        'portLacksTls',
-        'callerLacksTls',
-        'noCertificate',
-        'handshake',
-      ] as const
-    ).map((code) => ({ reason: code, cause: new ConnectionError(code, code) })),
-    ...[
-      'its certificate has expired',
-      'its certificate is not valid yet',
-      'its certificate is revoked',
-      'its certificate cannot be verified',
-      'its certificate does not allow serverAuth',
-      'the certificate of the caller is not for the address ::1',
-      'the caller speaks HTTP, and this port is for nodes',
-      'this is the cluster "a", and not "b"',
-      'this is node a, and not b',
-    ].map((reason) => ({ reason })),
-  ];
-  for (const failure of failures) {
+  for (const code of connectionErrorCodes) {
+    const failure = { reason: code, cause: new ConnectionError(code, code) };
     const other = { name: 'b', url: 'http://b:2380', id: 11n };
     yield linkProblem({ kind: 'unreachable', ...failure }, other, true).remedy;
   }

@@ -26,7 +26,7 @@ for (const scheme of ['http', 'https']) {
   }, async (t) => {
     const directory = mkdtempSync(join(tmpdir(), 'raftwright-link-local-'));
     t.after(() => rmSync(directory, { recursive: true, force: true }));
-    const program = [process.execPath, repositoryFile('dist/test/store/embedded/link-local.js')];
+    const program = [process.execPath, repositoryFile('test/store/embedded/link-local.ts')];
     const { status, stderr } = await run('unshare', [
       ...unshareArgs,
       ...program,

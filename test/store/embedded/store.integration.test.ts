@@ -266,10 +266,14 @@ test('startStore rejects the peers option if the directory was created for a sta
 
 test('startStore refuses an option that protects data if it is present but has no value', async () => {
   for (const option of ['peers', 'directory', 'rootPassword', 'tls', 'backups']) {
-    for (const value of [undefined, null]) {
+    const messages = [
+      [undefined, `the option ${option} is undefined, .*leave ${option} out`],
+      [null, `${option} (must be .*, not|is) null`],
+    ] as const;
+    for (const [value, message] of messages) {
       await assert.rejects(startStore({ [option]: value }), {
         code: 'INVALID_OPTION',
-        message: new RegExp(`the option ${option} is ${value}, .*leave ${option} out`),
+        message: new RegExp(message),
       });
     }
   }

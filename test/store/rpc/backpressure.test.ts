@@ -3,6 +3,7 @@
 import assert from 'node:assert/strict';
 import type { Socket } from 'node:net';
 import { test } from 'node:test';
+import { isPooled } from '../../../src/common/own-copy.ts';
 import { Connection } from '../../../src/store/rpc/http2/connection.ts';
 import { FrameWriter } from '../../../src/store/rpc/http2/frame-writer.ts';
 import { HeaderEncoder } from '../../../src/store/rpc/http2/header-encoder.ts';
@@ -195,4 +196,41 @@ test('300,000 queued stream messages are sent without quadratic slowdown', async
   assert.ok(Buffer.concat(socket.written).length > 6_000_000);
   // Quadratic time would be about a minute, or 1000 units of reference work.
   assert.ok(cost < 100, `${cost} units of reference work`);
+});
+
+test('small messages that wait for a slow client do not keep the buffer pool alive', () => {
+  const socket = new FakeSocket();
+  socket.isSlow = true;
+  const queued: Uint8Array[] = [];
+  const write = socket.write.bind(socket);
+  socket.write = (bytes) => {
+    if (socket.writableLength > 0) queued.push(bytes);
+    return write(bytes);
+  };
+  const streams: Stream[] = [];
+  const connection = new Connection(socket as unknown as Socket, {
+    isServer: true,
+    onStream(stream) {
+      streams.push(stream);
+      stream.sendHeaders([':status', '200']);
+      return null;
+    },
+  });
+  connection.receive(request([], 20));
+  const events = Array.from({ length: 10 }, () => Buffer.from('event'));
+  assert.ok(events.every(isPooled));
+  for (const event of events) {
+    streams[0]?.sendData(event);
+    connection.output.flush();
+  }
+  assert.ok(queued.length >= 3 && !queued.some(isPooled));
+  // What waits for the stream's window is a copy too.
+  for (const event of events) event.fill('x');
+  const client = new FakeSocket();
+  const writer = new FrameWriter(client as unknown as Socket);
+  writer.windowUpdate(1, 100);
+  writer.flush();
+  connection.receive(Buffer.concat(client.written));
+  connection.output.flush();
+  assert.equal(String(Buffer.concat(socket.written)).match(/event/g)?.length, 10);
 });

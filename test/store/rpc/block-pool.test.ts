@@ -7,7 +7,7 @@ import { FakeSocket } from './fake-socket.ts';
 
 test('the block pool frees idle blocks', async (context) => {
   // Other tests of this process may have started the real timer of the shared module.
-  const freshModuleUrl = new URL('../../../src/store/rpc/block-pool.js?own', import.meta.url).href;
+  const freshModuleUrl = new URL('../../../src/store/rpc/block-pool.ts?own', import.meta.url).href;
   const { releaseBlock, acquireBlock }: typeof import('../../../src/store/rpc/block-pool.ts') =
     await import(freshModuleUrl);
   context.mock.timers.enable({ apis: ['setTimeout'] });

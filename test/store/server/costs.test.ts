@@ -60,7 +60,7 @@ setFlagsFromString('--no-maglev');
  */
 function productBytes(node: HeapProfiler.SamplingHeapProfileNode, isCallerProduct = false): number {
   const { url } = node.callFrame;
-  const isProduct = url.startsWith('file:') ? /\/dist\/src\/(?!lab\/)/.test(url) : isCallerProduct;
+  const isProduct = url.startsWith('file:') ? /\/src\/(?!lab\/)/.test(url) : isCallerProduct;
   const ownBytes = isProduct ? node.selfSize : 0;
   return node.children.reduce((sum, child) => sum + productBytes(child, isProduct), ownBytes);
 }

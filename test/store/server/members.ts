@@ -81,7 +81,7 @@ export class Members {
   /** Starts members with probe.ts loaded. */
   static async startWithProbe(count: number, flags: readonly string[] = []): Promise<Members> {
     const members = new Members(await freePorts(2 * count), flags);
-    members.#env['NODE_OPTIONS'] = `--import=${new URL('probe.js', import.meta.url)}`;
+    members.#env['NODE_OPTIONS'] = `--import=${new URL('probe.ts', import.meta.url)}`;
     await Promise.all(members.ports.map((_, at) => members.restart(at)));
     return members;
   }

@@ -73,10 +73,14 @@ async function compare(
   assert.deepEqual(wrong, []);
 }
 
+/** ML-DSA is defined only for TLS 1.3. */
+const worksWithTls12 = (name: string): boolean => !name.startsWith('ML-DSA');
+
 /** Checks for each chain whether the port accepts a client that presents it. */
 async function compareInbound(port: number, all = inboundCases): Promise<void> {
   for (const maxVersion of ['TLSv1.3', 'TLSv1.2'] satisfies SecureVersion[]) {
-    await compare(all, 'clientAuth', (each) => {
+    const usable = all.filter(({ name }) => maxVersion === 'TLSv1.3' || worksWithTls12(name));
+    await compare(usable, 'clientAuth', (each) => {
       const socket = connect({ host: '127.0.0.1', port, ...presentChain(each), maxVersion });
       socket.on('error', () => {}).write('GET /version HTTP/1.0\r\n\r\n');
       return new Promise((resolve) => {
@@ -137,13 +141,15 @@ test('two members connect if etcd accepts both of their certificate chains', asy
   const usable = cases.filter(
     ({ rejectionFor }) => !rejectionFor('serverAuth') && !rejectionFor('clientAuth'),
   );
-  await compare(usable, 'serverAuth', async ({ presented, trusted }) => {
+  await compare(usable, 'serverAuth', async ({ name, presented, trusted }) => {
     const certFile = saveFile('member.crt', pemOf(presented));
     const files = { certFile, keyFile: saveFile('member.key', presented[0].key) };
     const member = flagsOf('peer', files, saveFile('members.crt', pemOf(trusted)));
     const tls = readCertificates(filesOf('peer', member));
     network.renewTls(tls);
-    const versions = [tls, { ...tls, maxVersion: 'TLSv1.2' } as const];
+    const versions = worksWithTls12(name)
+      ? [tls, { ...tls, maxVersion: 'TLSv1.2' } as const]
+      : [tls];
     const replies = await Promise.all(
       versions.map((it) => discoverMembers({ ...discoveryOptions, address, tls: it })),
     );
@@ -164,8 +170,11 @@ test('the client library accepts the servers that etcd accepts, and no others', 
   });
 });
 
-/** Go 1.27 rejects IPv4-mapped addresses in certificates. The store accepts them, as Go 1.26 does. */
-const isReadByGo = ({ name }: ChainCase): boolean => !name.includes('written as IPv6');
+/**
+ * Go 1.27 rejects IPv4-mapped addresses in certificates. The store accepts them, as Go 1.26 does. Node.js does not present
+ * a certificate with an ML-DSA signature to Go 1.27: see `goClientProblems`.
+ */
+const isReadByGo = ({ name }: ChainCase): boolean => !/written as IPv6|ML-DSA/.test(name);
 
 /** @param others further members, as in --initial-cluster */
 async function startEtcd(t: TestContext, others = ''): Promise<{ child: Child; ports: number[] }> {

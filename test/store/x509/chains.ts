@@ -208,6 +208,14 @@ const accepted: { readonly [name: string]: TestChain } = {
     { keys: generateKeyPairSync('ed25519') },
     { keys: generateKeyPairSync('ed25519') },
   ),
+  'ML-DSA-44 and ML-DSA-87': chainOf(
+    { keys: generateKeyPairSync('ml-dsa-44') },
+    { keys: generateKeyPairSync('ml-dsa-87') },
+  ),
+  'ML-DSA-65': chainOf(
+    { keys: generateKeyPairSync('ml-dsa-65') },
+    { keys: generateKeyPairSync('ml-dsa-65') },
+  ),
   'permitted names': constrainedChain(
     onlyExample,
     host('A.example.org'),

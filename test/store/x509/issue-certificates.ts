@@ -1,6 +1,14 @@
 /** Issues certificates for tests, including malformed ones that standard tools refuse to create. */
 
-import { constants, createHash, generateKeyPairSync, type KeyObject, sign } from 'node:crypto';
+import {
+  constants,
+  createHash,
+  createPublicKey,
+  generateKeyPairSync,
+  type KeyObject,
+  sign,
+} from 'node:crypto';
+import { partsOf, valueIn } from '../../../src/store/x509/der.ts';
 
 interface Keys {
   readonly publicKey: KeyObject;
@@ -156,7 +164,11 @@ function algorithmOf(key: KeyObject, { hash = 'sha256', saltBytes }: Certificate
   const type = key.asymmetricKeyType;
   if (type === 'rsa') return sequence(identifier(`1.2.840.113549.1.1.${rsaSuffix}`), der(0x05));
   if (type === 'ec') return sequence(identifier(`1.2.840.10045.4.${ecdsaSuffix}`));
-  return sequence(identifier(type === 'ed448' ? '1.3.101.113' : '1.3.101.112'));
+  // The other algorithms have one identifier for keys and signatures.
+  const [algorithm] = partsOf(
+    valueIn(createPublicKey(key).export({ type: 'spki', format: 'der' })),
+  );
+  return Buffer.from(algorithm?.whole ?? []);
 }
 
 function time(days: number, zone = 'Z'): Buffer {
@@ -167,8 +179,8 @@ function time(days: number, zone = 'Z'): Buffer {
 function signed(contents: Buffer, key: KeyObject, spec: CertificateSpec): Buffer {
   const { hash = 'sha256', saltBytes: saltLength } = spec;
   const pss = saltLength !== undefined && { padding: constants.RSA_PKCS1_PSS_PADDING, saltLength };
-  const isEdwards = key.asymmetricKeyType?.startsWith('ed');
-  const signature = sign(isEdwards ? null : hash, contents, { key, ...pss });
+  const isPure = /^(ed|ml-dsa)/.test(key.asymmetricKeyType ?? '');
+  const signature = sign(isPure ? null : hash, contents, { key, ...pss });
   return sequence(contents, algorithmOf(key, spec), der(0x03, Buffer.of(0), signature));
 }
 

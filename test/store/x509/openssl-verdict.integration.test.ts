@@ -46,11 +46,11 @@ function saveFile(name: string, contents: string): string {
   return join(directory, name);
 }
 
-cpSync(repositoryFile('dist/src'), directory, { recursive: true });
+cpSync(repositoryFile('src'), directory, { recursive: true });
 saveFile('package.json', '{ "type": "module" }');
 // The stub verifier ends its chain at a trusted CA with the issuer's name, if any, so that the chain looks valid.
 appendFileSync(
-  join(directory, 'store/x509/verify.js'),
+  join(directory, 'store/x509/verify.ts'),
   `
   verify = (shown, { caCertificates }) => ({
     path: [...shown, ...caCertificates.filter((it) => it.subject === shown.at(-1).issuer)],
@@ -58,8 +58,8 @@ appendFileSync(
   });`,
 );
 const load = (file: string) => import(pathToFileURL(join(directory, file)).href);
-const { readCertificates }: typeof Certificates = await load('store/server/tls/certificates.js');
-const { connectSecurely }: typeof Trusting = await load('store/client/tls-connect.js');
+const { readCertificates }: typeof Certificates = await load('store/server/tls/certificates.ts');
+const { connectSecurely }: typeof Trusting = await load('store/client/tls-connect.ts');
 
 const root = issueCa(null);
 const intermediate = issueCa(issueCa(null));

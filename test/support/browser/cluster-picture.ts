@@ -2,7 +2,7 @@
  * Takes the README's picture of the cluster's page. Start a run with partitions and `--metrics-port
  * 9500` first. This waits for a partition in which a deposed leader has uncommitted entries.
  *
- *     node dist/test/support/browser/cluster-picture.js
+ *     node test/support/browser/cluster-picture.ts
  *     pngquant --force --ext .png --nofs 64 docs/images/cluster.png
  */
 

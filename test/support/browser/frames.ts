@@ -2,7 +2,7 @@
  * A manual tool that measures the rendering performance of a space-time diagram. It pans and zooms at several zoom
  * levels, and prints the draw time, CPU time and interval of the frames.
  *
- *     node dist/test/support/browser/frames.js FILE [WIDTH]
+ *     node test/support/browser/frames.ts FILE [WIDTH]
  */
 
 import { resolve } from 'node:path';

@@ -2,7 +2,7 @@
  * Takes the picture of docs/learn/play.md: the first experiment after its second step. Start `bin/raftwright test
  * --play --bin bin/short-raft` first.
  *
- *     node dist/test/support/browser/play-picture.js URL
+ *     node test/support/browser/play-picture.ts URL
  *     pngquant --force --ext .png --nofs 64 docs/images/play.png
  */
 

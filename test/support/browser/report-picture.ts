@@ -1,7 +1,7 @@
 /**
  * Takes the picture of a run that docs/testing/reports.md shows, in light and dark, from the report of `make run`.
  *
- *     node dist/test/support/browser/report-picture.js store/latest/report.html
+ *     node test/support/browser/report-picture.ts store/latest/report.html
  *     pngquant --force --ext .png --nofs 64 docs/images/run-light.png docs/images/run-dark.png
  */
 

@@ -1,7 +1,7 @@
 /**
  * Takes screenshots of a page for manual review: in light and dark mode, 1280 and 390 pixels wide.
  *
- *     node dist/test/support/browser/screenshot.js URL-OR-FILE DIRECTORY [EXPRESSION]
+ *     node test/support/browser/screenshot.ts URL-OR-FILE DIRECTORY [EXPRESSION]
  *
  * The expression is evaluated in the page first. Errors of the page are printed.
  */

@@ -9,8 +9,8 @@ import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { run } from '../process.ts';
 
-const runner = new URL('run-files.js', import.meta.url).href;
-const tiers = new URL('../tiers.js', import.meta.url).href;
+const runner = new URL('run-files.ts', import.meta.url).href;
+const tiers = new URL('../tiers.ts', import.meta.url).href;
 
 async function reportOf(t: TestContext, tests: string, limitSeconds = 1000, env = {}, copies = 1) {
   const directory = realpathSync(mkdtempSync(join(tmpdir(), 'raftwright-runner-')));

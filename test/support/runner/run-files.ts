@@ -32,8 +32,6 @@ export async function runFiles(
   const hang = new AbortController();
   // Raise the listener limit: each test file listens to the abort signal, and Node.js warns beyond ten listeners.
   setMaxListeners(Number.POSITIVE_INFINITY, hang.signal);
-  // The test files inherit this process's options.
-  process.execArgv.push('--enable-source-maps');
   // Many tests wait for their child processes, so one more file runs than there are CPUs.
   const events = run({ files, concurrency: availableParallelism() + 1, signal: hang.signal });
 

@@ -29,7 +29,7 @@ test('the make variable ONLY selects a test folder or file, given in any of the 
   for (const name of ['raft', 'raft/', 'test/raft', './test/raft/', 'src/raft']) {
     assert.equal(selected('test', name), 'raft/log raft/reads', name);
   }
-  for (const name of ['raft/log', 'test/raft/log.test.ts', 'dist/test/raft/log.test.js']) {
+  for (const name of ['raft/log', 'test/raft/log.test.ts']) {
     assert.equal(selected('test', name), 'raft/log', name);
   }
   assert.equal(selected('integration', 'store/tls'), 'store/tls');

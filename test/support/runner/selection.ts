@@ -23,10 +23,10 @@ function isRunBy(tier: Tier, file: TestFile): boolean {
   return tier === 'integration' && tierOf(file) === 'test' && /\bintegrationTest\b/.test(file.text);
 }
 
-/** Whether `name` selects a test file. It can be a bare name, or a path starting with test/, src/ or dist/test/. */
+/** Whether `name` selects a test file. It can be a bare name, or a path starting with test/ or src/. */
 function isNamedBy(name: string, { path }: TestFile): boolean {
   const suffix = /(\.(integration|deep))?(\.test)?(\.[jt]s)?\/?$/;
-  const prefix = name.replace(/^(\.\/)?(dist\/)?(test|src)\//, '').replace(suffix, '');
+  const prefix = name.replace(/^(\.\/)?(test|src)\//, '').replace(suffix, '');
   return path.startsWith(`${prefix}/`) || path.replace(suffix, '') === prefix;
 }
 

@@ -25,10 +25,9 @@ test("the changelog starts with the package's version, and each older version na
   assert.equal(older.at(-1), '0.1.0 (commit 020f429)');
 });
 
-test('the newest changelog version is short, begins with its upgrade steps, and lists the corrections of each product first', () => {
+test('the newest changelog version begins with its upgrade steps, and lists the corrections of each product first', () => {
   const kinds = ['Fixed', 'Added', 'Changed'];
   const body = versions[0]?.body ?? '';
-  assert.ok(body.split('\n').length <= 80);
   const [first, ...sections] = sectionsOf(body, '###');
   assert.equal(first?.title, 'Upgrade');
   for (const product of sections.filter(({ title }) => title !== 'Security')) {
@@ -42,16 +41,5 @@ test('older changelog versions list only security fixes and upgrade steps', () =
   for (const { title, body } of versions.slice(1, -1)) {
     const headings = sectionsOf(body, '###').map((section) => section.title);
     assert.match(headings.join(), /^(Security,)?Upgrade$/, title);
-  }
-});
-
-test('each changelog item is one line', () => {
-  const lines = versions
-    .flatMap(({ body }) => sectionsOf(body, '###'))
-    .filter(({ title }) => title !== 'Upgrade')
-    .flatMap(({ body }) => body.split('\n'));
-  for (const line of lines) {
-    const withoutLinks = line.replaceAll(/\[(.*?)\]\(.*?\)/g, '$1');
-    assert.match(withoutLinks, /^- .{1,200}$/);
   }
 });

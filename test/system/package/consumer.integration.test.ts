@@ -220,3 +220,20 @@ deepTest('the installed commands run, and the installed node passes a test run',
     assert.match(runNode(bin(name), '--help'), /--data-dir/);
   assert.match(runInstalledHarness(directory), /\nVALID: the history is linearizable/);
 });
+
+test('the job queue of the examples passes a test run in a project that has installed the package', () => {
+  copyFileSync(
+    join(directory, 'node_modules/raftwright/examples/job-queue.ts'),
+    join(directory, 'queue.ts'),
+  );
+  const args = [
+    '-w',
+    'queue.ts',
+    '--bin',
+    'node_modules/.bin/raft-node',
+    '--',
+    '--machine',
+    'queue.ts',
+  ];
+  assert.match(runInstalledHarness(directory, args), /commands compared: [1-9].*\nVALID/s);
+});

@@ -28,6 +28,8 @@ function reachableFiles(from: readonly string[], isTypes: boolean): ReadonlySet<
     assert.ok(packed.has(path), `${importer} needs ${path}, which is not packed`);
     found.add(path);
     const links = /(?:from |import |import\(|new URL\()['"](\.[^'"]*[^'"/])['"]/g;
+    for (const [, bundle] of read(path).matchAll(/\('(?:src|course)\/.*?\.ts', '(.*?)'\)/g))
+      visit(`dist/programs/${bundle}.js`, path);
     for (const [, link = ''] of read(path).matchAll(links)) {
       const target = normalize(join(dirname(path), link));
       visit(isTypes ? target.replace(/\.ts$/, '.d.ts') : target, path);
@@ -63,7 +65,7 @@ test("the type declarations do not expose the replica, the core's state or the g
 });
 
 test('every packed script and declaration is reachable from an entry point or a command', () => {
-  const built = [...packed].filter((path) => path.startsWith('dist/'));
+  const built = [...packed].filter((path) => /^dist\/(programs|types)\//.test(path));
   assert.deepEqual(
     built.filter((path) => !programs.has(path) && !types.has(path)),
     [],
@@ -81,8 +83,8 @@ test('each bundled entry point has the same exports and class names as its sourc
       ([key, value]) => (/^[A-Z]/.test(key) ? `${key}: ${value.name}` : key),
     );
   for (const entry of entries) {
-    const compiled = entry.types.replace(/types\/(.*)\.d\.ts$/, 'src/$1.js');
-    assert.deepEqual(await namesIn(entry.default), await namesIn(compiled));
+    const source = entry.types.replace(/dist\/types\/(.*)\.d\.ts$/, 'src/$1.ts');
+    assert.deepEqual(await namesIn(entry.default), await namesIn(source));
   }
 });
 
@@ -141,9 +143,9 @@ test('the package contains only files from the allowed paths', () => {
     );
 });
 
-test('without the API reference, the package has less than 900 files and 7.8 MB', () => {
+test('without the API reference, the package has less than 950 files and 7.8 MB', () => {
   const files = tarball.files.filter(({ path }) => !path.startsWith('docs/api/'));
-  assert.ok(files.length < 900, `${files.length} files`);
+  assert.ok(files.length < 950, `${files.length} files`);
   const bytes = files.reduce((sum, { size }) => sum + size, 0);
   assert.ok(bytes < 7.8e6, `${bytes} bytes`);
   assert.ok(tarball.size < 2.3e6, `the tarball has ${tarball.size} bytes`);

@@ -19,7 +19,7 @@ function fakeNodeVersion(version: string): Record<string, string> {
   return { NODE_OPTIONS: `--require ${JSON.stringify(preload)}` };
 }
 
-const message = 'raftwright needs Node.js 26 or newer, but found';
+const message = 'raftwright needs Node.js 26.10 or newer, but found';
 
 for (const program of [
   'bin/lin-kv',
@@ -39,14 +39,14 @@ for (const program of [
   });
 }
 
-test('the version check accepts Node.js 26 and newer', async () => {
+test('the version check accepts Node.js 26.10 and newer', async () => {
   const accepted = [];
-  for (const version of ['8.17.0', '24.11.0', '25.9.0', '26.0.0', '27.1.0']) {
-    const args = [repositoryFile('scripts/check-node.cjs')];
+  for (const version of ['8.17.0', '24.11.0', '25.19.0', '26.9.0', '26.10.0', '27.1.0']) {
+    const args = [repositoryFile('bin/check-node.js')];
     if ((await run(process.execPath, args, fakeNodeVersion(version))).status === 0)
       accepted.push(version);
   }
-  assert.deepEqual(accepted, ['26.0.0', '27.1.0']);
+  assert.deepEqual(accepted, ['26.10.0', '27.1.0']);
 });
 
 test('make stops before it installs anything if Node.js is too old or missing', async () => {
@@ -54,6 +54,7 @@ test('make stops before it installs anything if Node.js is too old or missing', 
   for (const folder of ['src', 'test', 'course', 'examples']) mkdirSync(join(clone, folder));
   for (const file of [
     'Makefile',
+    'bin',
     'scripts',
     'package.json',
     'package-lock.json',

@@ -78,12 +78,14 @@ export function installInto(directory: string, tarball: Tarball): void {
 }
 
 /** Runs the installed node under the installed test harness, long enough for a verdict, and returns the output. */
-export function runInstalledHarness(directory: string): string {
-  const bin = (name: string): string => join('node_modules', '.bin', name);
+export function runInstalledHarness(
+  directory: string,
+  workload: readonly string[] = ['-w', 'lin-kv', '--bin', 'node_modules/.bin/lin-kv'],
+): string {
   for (let seconds = 1; ; seconds *= 2) {
     const flags = ['--node-count', '1', '--rate', '500', '--time-limit', `${seconds}`];
-    const args = ['test', '-w', 'lin-kv', '--bin', bin('lin-kv'), ...flags];
-    const { status, stdout, stderr } = spawnSync(bin('raftwright'), args, {
+    const args = ['test', ...flags, ...workload];
+    const { status, stdout, stderr } = spawnSync('node_modules/.bin/raftwright', args, {
       cwd: directory,
       encoding: 'utf8',
     });

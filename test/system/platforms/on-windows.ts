@@ -1,6 +1,6 @@
 /**
  * End-to-end Windows tests. `windows.deep.test.ts` runs this file under Wine. On Windows itself, run it after the build:
- * `node dist/test/system/platforms/on-windows.js`. It needs Python.
+ * `node test/system/platforms/on-windows.ts`. It needs Python.
  */
 
 import assert from 'node:assert/strict';
@@ -27,7 +27,7 @@ const raftwright = (...args: string[]) =>
 
 /** The Node.js arguments that run `body` as a program with `startStore` imported. */
 function programOf(body: string): string[] {
-  const entry = new URL('../../../src/store/embedded/index.js', import.meta.url);
+  const entry = new URL('../../../src/store/embedded/index.ts', import.meta.url);
   return ['--input-type=module', '-e', `import { startStore } from '${entry}';\n${body}`];
 }
 

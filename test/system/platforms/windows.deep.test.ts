@@ -16,8 +16,7 @@ deepTest('the course, startStore, startNode and lin-kv work under Wine', (t) => 
     LANG: 'C.UTF-8',
     WINEPATH: `Z:${programs.replaceAll('/', '\\')}`,
     WINEDEBUG: '-all',
-    // Wine runs only an older Node.js, which must pass the programs' version check.
-    NODE_OPTIONS: `--import "data:text/javascript,Object.defineProperty(process.versions,'node',{value:'26.0.0'})"`,
+    NODE_OPTIONS: `--no-warnings --import file:///Z:${repositoryFile('test/system/platforms/as-node-26.ts')}`,
     // These settings keep Wine from offering to download .NET and a browser, and from opening its debugger on a crash.
     WINEDLLOVERRIDES: 'mscoree,mshtml,winedbg.exe=',
   };
@@ -25,7 +24,7 @@ deepTest('the course, startStore, startNode and lin-kv work under Wine', (t) => 
   // Send the output to a file, because Node.js under Wine cannot write to a Linux pipe.
   const path = join(directory, 'output');
   const output = openSync(path, 'w');
-  const tests = repositoryFile('dist/test/system/platforms/on-windows.js');
+  const tests = repositoryFile('test/system/platforms/on-windows.ts');
   const args = [join(programs, 'node.exe'), '--test-reporter=spec', tests];
   const { status } = spawnSync('wine', args, { env, stdio: ['ignore', output, output] });
   // Kill only this test's Wine processes. `HOME` in `env` selects the Wine instance.

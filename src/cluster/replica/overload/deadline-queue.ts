@@ -20,7 +20,7 @@ export interface QueuedRequest {
   readonly startMs: number;
   /** May be infinite. */
   readonly deadlineMs: number;
-  /** The extended deadline that applies while large messages are transferring slowly; see `Replica.submit`. */
+  /** The extended deadline that applies while large messages are transferring slowly; see `ClusterReplica.submit`. */
   readonly latestMs: number;
   /** Whether the client has cancelled the request. */
   readonly call?: { readonly isOver?: boolean };
@@ -132,8 +132,8 @@ export class DeadlineQueue<Item extends QueuedRequest> {
   }
 
   /** Records that a request has finished `serviceMs` after it was dequeued. */
-  recordServed(serviceMs: number): void {
-    this.#pace.recordServed(this.#options.clock.now(), serviceMs);
+  recordServed(serviceMs: number, nowMs: number = this.#options.clock.now()): void {
+    this.#pace.recordServed(nowMs, serviceMs);
   }
 
   /** An item's total timeout, measured from its start time. */

@@ -47,7 +47,7 @@ export class Lane<Item extends QueuedRequest> {
       const latencyMs = nowMs - sentMs;
       const timeoutMs = this.queue.timeoutOf(item, nowMs);
       end({ latencyMs, timeoutMs, load: machineLoad() });
-      if (outcome.kind === 'done') this.queue.recordServed(latencyMs);
+      if (outcome.kind === 'done') this.queue.recordServed(latencyMs, nowMs);
     };
   }
 }

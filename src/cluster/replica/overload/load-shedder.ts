@@ -1,7 +1,7 @@
 /** Load shedding: queues client requests at the in-flight limit, and rejects those that would miss their deadline. */
 
 import type { Clock } from '../../../replica/clock.ts';
-import type { Dispatcher } from '../../../replica/dispatcher.ts';
+import type { Replica } from '../../../replica/replica.ts';
 import type { NewRequest } from '../../../replica/requests.ts';
 import { sizeClassOf } from '../send-queues.ts';
 import type { QueuedRequest } from './deadline-queue.ts';
@@ -14,33 +14,32 @@ interface WaitingRequest<Command, Query, Result> extends QueuedRequest {
 }
 
 export class LoadShedder<Command, Query, Result> {
-  readonly #clock: Clock;
-  readonly #dispatcher: Dispatcher<Command, Query, Result>;
+  readonly #replica: Replica<Command, Query, Result>;
   readonly #lanes: Lanes<WaitingRequest<Command, Query, Result>>;
-  #isFlushDue = false;
 
   constructor(
     clock: Clock,
-    dispatcher: Dispatcher<Command, Query, Result>,
+    replica: Replica<Command, Query, Result>,
+    slowUntilMs: () => number,
     applier: { readonly machineLoad: MachineLoad },
   ) {
-    this.#clock = clock;
-    this.#dispatcher = dispatcher;
+    this.#replica = replica;
     this.#lanes = new Lanes({
       clock,
-      slowUntilMs: () => dispatcher.slowUntilMs(),
+      slowUntilMs,
       machineLoad: () => applier.machineLoad,
       onDrop: ({ request }) =>
         request.settle({
           kind: 'refused',
-          reason: dispatcher.hasUsableLeader ? 'overloaded' : 'noLeader',
+          reason: replica.dispatcher.hasUsableLeader ? 'overloaded' : 'noLeader',
         }),
     });
   }
 
   /** The number of waiting requests. */
   get size(): number {
-    return this.#lanes.all.reduce((sum, { queue }) => sum + queue.size, 0);
+    const [small, medium, large] = this.#lanes.all;
+    return small.queue.size + medium.queue.size + large.queue.size;
   }
 
   submit(request: NewRequest<Command, Query, Result>, startMs: number): void {
@@ -75,34 +74,29 @@ export class LoadShedder<Command, Query, Result> {
     if (sizeClass < sizeClassOf(request.bytes)) return this.#enter(sizeClass + 1, request, startMs);
     const lane = this.#lanes.at(sizeClass);
     const end = lane.begin(waiting, cost);
-    const { operation, command, bytes, deadlineMs, latestMs } = request;
-    this.#dispatcher.submit({
+    const { operation, bytes, deadlineMs, latestMs } = request;
+    this.#replica.submit({
       operation,
-      command,
       bytes,
       deadlineMs,
       latestMs,
       settle: (outcome) => {
         end(outcome);
-        if (lane.queue.size > 0) this.#flushSoon();
+        if (lane.queue.size > 0) this.#replica.turn.open();
         request.settle(outcome);
       },
     });
   }
 
-  /** Dispatches queued requests up to the in-flight limit. This is deferred to avoid re-entering the dispatcher. */
-  #flushSoon(): void {
-    if (this.#isFlushDue) return;
-    this.#isFlushDue = true;
-    this.#clock.defer(() => {
-      this.#isFlushDue = false;
-      for (const [sizeClass, lane] of this.#lanes.all.entries()) {
-        while (lane.inFlight.hasCapacity) {
-          const next = lane.queue.take();
-          if (next === null) break;
-          this.#dispatch(sizeClass, next);
-        }
+  /** Submits queued requests up to the in-flight limit. Call it at the end of a turn. */
+  submitWaiting(): void {
+    if (this.size === 0 || this.#replica.isStopped) return;
+    for (const [sizeClass, lane] of this.#lanes.all.entries()) {
+      while (lane.inFlight.hasCapacity) {
+        const next = lane.queue.take();
+        if (next === null) break;
+        this.#dispatch(sizeClass, next);
       }
-    });
+    }
   }
 }

@@ -14,8 +14,9 @@ const contexts = new WeakMap<Tls, SecureContext>();
  * `checkServerIdentity` is set, because the hello frame identifies the node.
  */
 export function dialOptions(tls: Tls, host: string): ConnectionOptions {
-  const secureContext = contexts.get(tls) ?? createSecureContext({ ...tls, ...tls.asCaller });
-  contexts.set(tls, secureContext);
+  const secureContext = contexts.getOrInsertComputed(tls, () =>
+    createSecureContext({ ...tls, ...tls.asCaller }),
+  );
   return {
     // Send SNI, which a proxy may route by. RFC 6066 forbids IP addresses and a trailing dot.
     ...(isIP(host) === 0 && { servername: host.replace(/\.$/, '') }),

@@ -4,8 +4,9 @@ import { messageOf } from '../../../common/message-of.ts';
 import type { Clock } from '../../../replica/index.ts';
 import { dialErrorOf, timeoutErrorOf } from './errors.ts';
 import { FrameReader, frame } from './frames.ts';
-import { type Address, connectTo, helloBody, maxHelloBytes, sanitizeForLog } from './hello.ts';
+import { type Address, connectTo, helloBody, maxHelloBytes } from './hello.ts';
 import type { TcpNetworkOptions } from './options.ts';
+import { parseRejection } from './rejection.ts';
 
 export interface DiscoveryOptions {
   readonly address: Address;
@@ -34,9 +35,11 @@ export function discoverMembers(options: DiscoveryOptions): Promise<DiscoveryRep
     socket.on('data', (chunk: Buffer) => {
       try {
         reader.push(chunk, ({ kind, body }) => {
-          const text = Buffer.from(body).toString();
-          if (kind === 'answer') reply = { kind, text };
-          if (kind === 'refused') reply = { kind, reason: sanitizeForLog(text) };
+          if (kind === 'answer') reply = { kind, text: Buffer.from(body).toString() };
+          if (kind === 'rejection' || kind === 'refused') {
+            const cause = parseRejection({ kind, body });
+            reply = { kind: 'refused', reason: cause.message, cause };
+          }
           socket.destroy();
         });
       } catch (error) {

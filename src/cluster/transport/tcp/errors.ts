@@ -1,43 +1,30 @@
 /**
  * Translates system and OpenSSL errors into readable reasons for a connection failure. In these messages, "the caller"
- * is the side that dialed. Peers classify rejections by their text: see src/store/server/net/failure-codes.ts.
+ * is the side that dialed.
  */
 
 import type { Socket } from 'node:net';
 import { TLSSocket } from 'node:tls';
+import { ConnectionError, type ConnectionErrorCode } from '../../../common/connection-error.ts';
 import { messageOf } from '../../../common/message-of.ts';
 import { FrameError } from './frames.ts';
 
-export type ConnectionErrorCode =
-  | 'portClosed'
-  | 'nameNotFound'
-  | 'unreachable'
-  | 'silent'
-  | 'hungUp'
-  | 'tlsHungUp'
-  | 'otherProtocol'
-  | 'portLacksTls'
-  | 'callerLacksTls'
-  | 'noCertificate'
-  | 'distrusted'
-  | 'handshake';
+/** Whether a connection failed because nothing answered, as when the peer is down. */
+export const isUnanswered = (error: Error): boolean =>
+  error instanceof ConnectionError &&
+  ['portClosed', 'nameNotFound', 'unreachable', 'silent'].includes(error.fault);
 
-/** A connection failure at the network or TLS level, as opposed to a deliberate rejection by either node. */
-export class ConnectionError extends Error {
-  readonly fault: ConnectionErrorCode;
+type CertificateProblem = readonly [code: ConnectionErrorCode, text: string];
 
-  constructor(fault: ConnectionErrorCode, message: string) {
-    super(message);
-    this.fault = fault;
-  }
-}
+const untrustedCa: CertificateProblem = [
+  'authority',
+  'is signed by an authority that is not trusted',
+];
 
-const untrustedCa = 'is signed by an authority that is not trusted';
-
-/** Descriptions by node:tls error code. A code may also refer to a CA certificate in the chain. */
-const certificateProblems = new Map([
-  ['CERT_HAS_EXPIRED', 'has expired'],
-  ['CERT_NOT_YET_VALID', 'is not valid yet'],
+/** Problems by node:tls error code. A code may also refer to a CA certificate in the chain. */
+const certificateProblems = new Map<string, CertificateProblem>([
+  ['CERT_HAS_EXPIRED', ['expired', 'has expired']],
+  ['CERT_NOT_YET_VALID', ['notValidYet', 'is not valid yet']],
   ['UNABLE_TO_VERIFY_LEAF_SIGNATURE', untrustedCa],
   ['UNABLE_TO_GET_ISSUER_CERT', untrustedCa],
   ['UNABLE_TO_GET_ISSUER_CERT_LOCALLY', untrustedCa],
@@ -48,20 +35,26 @@ const certificateProblems = new Map([
 ]);
 
 /**
- * Describes why the peer's certificate failed verification, such as "has expired". Returns null if it passed.
+ * Explains why the peer's certificate has failed verification.
  *
  * @param purpose the extended key usage that the certificate must allow
  */
-export function certificateProblemOf(
+export function certificateErrorOf(
   socket: TLSSocket,
   purpose: 'serverAuth' | 'clientAuth',
-): string | null {
-  if (!socket.authorizationError) return null;
+): ConnectionError {
   // `authorizationError` is typed as an Error, but holds an error code string at run time.
-  const code = String(socket.authorizationError);
-  if (code === 'INVALID_PURPOSE') return `does not allow ${purpose}`;
-  return certificateProblems.get(code) ?? `cannot be verified (${code})`;
+  const tlsCode = String(socket.authorizationError);
+  const [code, text]: CertificateProblem =
+    tlsCode === 'INVALID_PURPOSE'
+      ? ['purpose', `does not allow ${purpose}`]
+      : (certificateProblems.get(tlsCode) ?? ['authority', `cannot be verified (${tlsCode})`]);
+  const subject = purpose === 'clientAuth' ? 'the certificate of the caller' : 'its certificate';
+  return new ConnectionError(code, `${subject} ${text}`);
 }
+
+export const noCertificateError = (): ConnectionError =>
+  new ConnectionError('noCertificate', 'the caller has no certificate');
 
 /** Extracts the reason from an OpenSSL message, which also contains memory addresses and source file names. */
 function tlsReasonOf(error: Error): string {
@@ -103,7 +96,7 @@ export function dialErrorOf(socket: Socket, error: NodeJS.ErrnoException | null)
   // Blame the certificate only if the error codes match. With `rejectUnauthorized: false`, a connection survives failed
   // verification, and may fail later for another reason.
   if (socket instanceof TLSSocket && error.code === String(socket.authorizationError)) {
-    return new Error(`its certificate ${certificateProblemOf(socket, 'serverAuth')}`);
+    return certificateErrorOf(socket, 'serverAuth');
   }
   if (!detail.includes('SSL routines')) return error;
   if (lacksTls.test(detail))
@@ -138,12 +131,12 @@ export const timeoutErrorOf = (socket: Socket, ms: number): Error =>
         `the port accepts connections, but is silent: no answer for ${ms} ms`,
       );
 
-/** Returns a rejection message if a client's first bytes are TLS or HTTP instead of a frame; otherwise null. */
-export function detectOtherProtocol(first: Buffer): string | null {
+/** Returns a rejection if a client's first bytes are TLS or HTTP instead of a frame; otherwise null. */
+export function detectOtherProtocol(first: Buffer): ConnectionError | null {
   if (first[0] === 0x16 && first[1] === 0x03)
-    return 'the caller speaks TLS, and this port does not';
+    return new ConnectionError('callerHasTls', 'the caller speaks TLS, and this port does not');
   return /^[A-Z]+ \S+ HTTP\//.test(first.toString('latin1', 0, 256))
-    ? 'the caller speaks HTTP, and this port is for nodes'
+    ? new ConnectionError('http', 'the caller speaks HTTP, and this port is for nodes')
     : null;
 }
 
@@ -161,9 +154,7 @@ export function handshakeErrorOf(error: Error): ConnectionError | null {
       'the caller does not speak TLS, and this port needs it',
     );
   }
-  if (reason.includes('did not return a certificate')) {
-    return new ConnectionError('noCertificate', 'the caller has no certificate');
-  }
+  if (reason.includes('did not return a certificate')) return noCertificateError();
   if (/alert.* (certificate|unknown ca)/.test(reason)) {
     return new ConnectionError(
       'distrusted',

@@ -9,13 +9,13 @@
  *
  * A connection carries messages in one direction. The dialer sends `hello`, and waits for `welcome`. It then sends any
  * number of `message` frames, and a periodic `ping`. The listener answers each ping with a `pong`, and sends additional
- * pongs while data arrives. To reject the dialer, it sends `refused` with the reason.
+ * pongs while data arrives. To reject the dialer, it sends `rejection`: see rejection.ts.
  *
  * The body of `welcome` is a token. The dialer opens a second connection, the bulk lane, and sends `join` with that
  * token, followed by messages and pings.
  *
  * If the hello includes an identity handshake (see gate.ts), the listener sends its own in a `greeting` frame before
- * `welcome` or `refused`, and both sides resend theirs after changes. A dialer that has received `welcome` sends
+ * `welcome` or `rejection`, and both sides resend theirs after changes. A dialer that has received `welcome` sends
  * updates as `change` frames: see handshake-deltas.ts.
  *
  * For member discovery, a node sends `question` instead of `hello`. It receives `answer`, and the connection is closed.
@@ -27,6 +27,7 @@ export type FrameKind =
   | 'hello'
   | 'join'
   | 'welcome'
+  | 'rejection'
   | 'refused'
   | 'greeting'
   | 'change'
@@ -40,6 +41,7 @@ const letters: { readonly [K in FrameKind]: string } = {
   hello: 'H',
   join: 'J',
   welcome: 'W',
+  rejection: 'X',
   refused: 'R',
   greeting: 'C',
   change: 'D',
@@ -167,7 +169,7 @@ export class FrameReader {
     const needed = this.#bytes + added;
     if (needed > this.#partial.length) {
       const bytes = Math.min(this.#frameBytes, Math.max(2 * needed, initialBufferBytes));
-      const larger = Buffer.allocUnsafe(bytes);
+      const larger = Buffer.allocUnsafeSlow(bytes);
       this.#partial.copy(larger, 0, 0, this.#bytes);
       this.#partial = larger;
     }

@@ -2,7 +2,9 @@
 
 import { connect as connectTcp, type Socket } from 'node:net';
 import { connect as connectTls } from 'node:tls';
+import { ConnectionError } from '../../../common/connection-error.ts';
 import { lookup } from '../../../common/host-names.ts';
+import { errorOf } from '../../../common/message-of.ts';
 import {
   ipv6Host,
   type SocketAddress,
@@ -19,7 +21,7 @@ import type { TcpNetworkOptions } from './options.ts';
  * The version of the peer protocol. Each node advertises the range from `oldestVersion` to `protocolVersion`, so that
  * adjacent releases can form one cluster.
  */
-const protocolVersion = 2;
+const protocolVersion = 3;
 const oldestVersion = 2;
 
 /** The maximum size of a hello frame and of the response to it, in bytes. */
@@ -47,8 +49,8 @@ export interface Hello {
 type HelloJson = Omit<Hello, 'incarnation'> & { readonly life: string };
 
 /**
- * How long to try one IP address of a host name before trying the next, in milliseconds. The Node.js default of 250 ms
- * can be shorter than an intercontinental round trip.
+ * How long to try one IP address of a host name before trying the next, in milliseconds. The Node.js default of 500 ms
+ * can be shorter than a round trip over a satellite link.
  */
 const addressAttemptMs = 1000;
 
@@ -68,7 +70,7 @@ export function connectTo(
   socket.once('secureConnect', () => {
     const reason = verifier.ofCalled(socket, endpoint.host);
     if (reason === null) onOpen();
-    else socket.destroy(new Error(reason));
+    else socket.destroy(errorOf(reason));
   });
   return socket;
 }
@@ -102,7 +104,8 @@ export function parseHello(body: Uint8Array): Hello {
   if (!(version >= oldestVersion && oldest <= protocolVersion)) {
     const other = sanitizeForLog(JSON.stringify(version));
     const advice = version < oldestVersion ? `: ${upgradeAdvice}` : '';
-    throw new Error(
+    throw new ConnectionError(
+      'version',
       `the caller speaks version ${other}, and this node ${protocolVersion}${advice}`,
     );
   }
@@ -117,6 +120,19 @@ export function parseHello(body: Uint8Array): Hello {
     throw new Error('the hello field "isDurable" must be a boolean');
   }
   return { ...(value as HelloJson), incarnation: life } as Hello;
+}
+
+/** The name and the protocol version that a dialer claims, even if its hello frame is invalid. */
+export function claimsOf(body: Uint8Array): { name: string | null; version: number } {
+  try {
+    const { from, version } = JSON.parse(Buffer.from(body).toString());
+    return {
+      name: typeof from === 'string' ? from : null,
+      version: typeof version === 'number' ? version : 0,
+    };
+  } catch {
+    return { name: null, version: 0 };
+  }
 }
 
 /** The first frame on a bulk connection. It repeats the token from the main connection's `welcome` frame. */

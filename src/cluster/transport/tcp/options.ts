@@ -85,9 +85,9 @@ export interface TcpNetworkOptions {
 /** Verifies the peer of a connection, once, after the handshake. */
 export interface Verifier {
   /** Verifies a client. Resolves to null, or to a rejection reason such as "the caller has no certificate". */
-  ofCaller(socket: TLSSocket): Promise<string | null>;
+  ofCaller(socket: TLSSocket): Promise<string | Error | null>;
   /** Verifies a dialed server. Returns null, or a reason such as "its certificate has expired". It must not throw. */
-  ofCalled(socket: TLSSocket, host: string): string | null;
+  ofCalled(socket: TLSSocket, host: string): string | Error | null;
 }
 
 /** Callbacks for connection events, for logs and metrics. Each is called after its event, and must not throw. */
@@ -101,8 +101,8 @@ export interface TcpObserver {
   /**
    * Called when this node rejects an inbound connection from an unknown node, or for a protocol violation. Also called
    * when a dialed node fails the identity check. `peer` is null if unknown. `reason` includes the remote address.
-   * `about` is the remote node's metadata. `caller` has the remote node's host, the unverified name that it claims, and
-   * the error if the TLS handshake failed.
+   * `about` is the remote node's metadata. `caller` has the host of an inbound connection, the unverified name that it
+   * claims, and the underlying error.
    */
   onTurnedAway?(
     peer: string | null,

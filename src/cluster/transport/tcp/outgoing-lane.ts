@@ -2,8 +2,10 @@
 
 import type { Socket } from 'node:net';
 import { deferSend } from '../../../common/end-of-turn.ts';
+import type { Clock } from '../../../replica/index.ts';
 import type { SendingMeter } from '../lane-meter.ts';
 import { type FrameKind, frame, frameHeader, frames, headerBytes } from './frames.ts';
+import { PacedWriter } from './paced-writer.ts';
 
 /** A batch of messages up to this total size is copied into one buffer. Larger batches are written without copying. */
 const maxJoinedBytes = 64 * 1024;
@@ -12,14 +14,16 @@ export class OutgoingLane {
   readonly socket: Socket;
   /** The number of consecutive keepalive intervals without any data from the peer. */
   silentPolls = 0;
+  readonly #writer: PacedWriter;
   readonly #meter: SendingMeter;
   readonly #onFlushed: () => void;
   /** The messages queued in this event loop turn. */
   #unsent: Uint8Array[] = [];
   #unsentBytes = 0;
 
-  constructor(socket: Socket, meter: SendingMeter, onFlushed: () => void) {
+  constructor(socket: Socket, clock: Clock, meter: SendingMeter, onFlushed: () => void) {
     this.socket = socket;
+    this.#writer = new PacedWriter(socket, clock);
     this.#meter = meter;
     this.#onFlushed = onFlushed;
   }
@@ -55,9 +59,21 @@ export class OutgoingLane {
     this.#onFlushed();
   }
 
-  /** Writes a frame of the handshake at once. */
+  /** Writes a frame of the handshake, in small packets. */
   writeFrame(kind: FrameKind, body: Uint8Array): void {
-    this.#write(frame(kind, body));
+    this.#writer.writeInPieces(frame(kind, body));
+    this.#meter.recordWritten(headerBytes + body.length);
+  }
+
+  /** Writes a hello frame in packets that are as large as possible, to test whether these arrive. */
+  writePaddedHello(body: Uint8Array): void {
+    this.#write(frame('hello', body));
+  }
+
+  /** Ends the connection after all that was written. */
+  end(): void {
+    this.#writer.flush();
+    this.socket.end(() => this.socket.destroy());
   }
 
   ping(nowMs: number): void {
@@ -66,7 +82,7 @@ export class OutgoingLane {
   }
 
   #write(bytes: Uint8Array): void {
-    this.socket.write(bytes);
+    this.#writer.write(bytes);
     this.#meter.recordWritten(bytes.length);
   }
 }

@@ -7,9 +7,10 @@
  *
  * A path that drops only large packets (an MTU black hole) carries heartbeats but no entries, so it would keep a leader
  * that cannot commit. If a link ends while its bulk connection is stuck, the next hello is padded. The link
- * stays closed until large packets pass, and the layers above handle it like any broken link.
+ * stays closed until large packets pass, or until the node needs it, and the layers above handle it like any broken link.
  */
 
+import { ConnectionError, connectionErrorCodeOf } from '../../../common/connection-error.ts';
 import { messageOf } from '../../../common/message-of.ts';
 import { tooOldError } from '../../../common/too-old.ts';
 import { nextFraction, type Random } from '../../../raft/index.ts';
@@ -18,7 +19,7 @@ import type { Checkpoint, Gate } from '../gate.ts';
 import { HandshakeDeltas } from '../handshake-deltas.ts';
 import type { LinkMeter } from '../link-meter.ts';
 import type { Lane } from '../network.ts';
-import { blackHoleError, ConnectionError, dialErrorOf, timeoutErrorOf } from './errors.ts';
+import { blackHoleError, dialErrorOf, isUnanswered, timeoutErrorOf } from './errors.ts';
 import { type Frame, FrameReader, headerBytes, parsePong } from './frames.ts';
 import {
   type Address,
@@ -42,6 +43,7 @@ import {
   type TcpObserver,
 } from './options.ts';
 import { OutgoingLane } from './outgoing-lane.ts';
+import { parseRejection } from './rejection.ts';
 
 export interface OutgoingLinkOptions {
   readonly from: string;
@@ -66,8 +68,8 @@ export interface OutgoingLinkOptions {
   readonly onAlive: () => void;
   /** Called when the meter may have new measurements. */
   readonly onMeasured: () => void;
-  /** See `NetworkPlace`. */
-  readonly isLeaderless: () => boolean;
+  /** Whether to open the link even if it carries only small packets. */
+  readonly isNeeded: () => boolean;
 }
 
 export class OutgoingLink {
@@ -88,6 +90,8 @@ export class OutgoingLink {
   #helloTimeoutMs = helloTimeoutMs;
   #helloAtMs = 0;
   #cancelTimer: Cancel = () => {};
+  /** See `Links.rejection`. */
+  rejection: string | null = null;
 
   constructor(options: OutgoingLinkOptions) {
     this.#options = options;
@@ -96,6 +100,10 @@ export class OutgoingLink {
 
   get meter(): LinkMeter {
     return this.#options.meter;
+  }
+
+  get isConnected(): boolean {
+    return this.#isAccepted;
   }
 
   get #isOpen(): boolean {
@@ -148,7 +156,8 @@ export class OutgoingLink {
     await Promise.all(lanes.map((lane) => this.#end(lane)));
   }
 
-  #end({ socket }: OutgoingLane): Promise<void> {
+  #end(lane: OutgoingLane): Promise<void> {
+    const { socket } = lane;
     return new Promise((resolve) => {
       if (socket.destroyed) return resolve();
       const cancel = this.#options.clock.after(closeTimeoutMs, () => socket.destroy());
@@ -156,7 +165,7 @@ export class OutgoingLink {
         cancel();
         resolve();
       });
-      if (this.#isAccepted && socket.writableCorked === 0) socket.end(() => socket.destroy());
+      if (this.#isAccepted && socket.writableCorked === 0) lane.end();
       else socket.destroy();
     });
   }
@@ -166,7 +175,8 @@ export class OutgoingLink {
     const lane = this.#openLane('main', () => {
       const credentials = checkpoint?.greeting();
       const hello = { cluster, from, to, incarnation, isDurable, about, credentials };
-      lane.writeFrame('hello', helloBody(hello, this.#isPadded ? helloPaddingBytes : 0));
+      if (this.#isPadded) lane.writePaddedHello(helloBody(hello, helloPaddingBytes));
+      else lane.writeFrame('hello', helloBody(hello));
       this.#helloAtMs = clock.now();
     });
     const { socket } = lane;
@@ -177,7 +187,7 @@ export class OutgoingLink {
         if (this.#bulk === null) lane.writeFrame('greeting', Buffer.from(handshake));
         else lane.writeFrame('change', deltas.encode(handshake));
       },
-      refuse: (reason) => void socket.destroy(new Error(reason)),
+      refuse: (rejection) => void socket.destroy(rejection),
       onOpen: () => this.#reportLossIfWritable(),
     });
     this.#main = lane;
@@ -189,7 +199,7 @@ export class OutgoingLink {
 
   /** Closes the connection if the peer does not answer in time, or if its padding is no longer useful. */
   #awaitWelcome({ socket }: OutgoingLane): void {
-    const { clock, isLeaderless } = this.#options;
+    const { clock, isNeeded } = this.#options;
     const timeoutMs = this.#helloTimeoutMs;
     const cancelTimeout = clock.after(timeoutMs, () => {
       // If TCP connected but the reply timed out, the link may just be slow, so allow more time on the next attempt.
@@ -197,9 +207,8 @@ export class OutgoingLink {
       const isBlackHole = this.#isPadded && !socket.connecting;
       socket.destroy(isBlackHole ? blackHoleError() : timeoutErrorOf(socket, timeoutMs));
     });
-    // A link that carries only small packets is better than none if the cluster cannot elect a leader without it.
     const cancelPolling = clock.every(pingIntervalMs, () => {
-      if (!this.#isPadded || !isLeaderless()) return;
+      if (!this.#isPadded || !isNeeded()) return;
       this.#isPadded = false;
       this.#retryMs = firstRetryMs;
       socket.destroy(blackHoleError());
@@ -222,13 +231,15 @@ export class OutgoingLink {
   }
 
   #openLane(name: Lane, onOpen: () => void): OutgoingLane {
-    const { address, tls, gate, meter } = this.#options;
+    const { address, tls, gate, meter, clock } = this.#options;
     const socket = connectTo(address(), tls(), () => {
       socket.setNoDelay(true);
       onOpen();
     });
     // Report lost messages after each flush too, because a write that the kernel accepts at once causes no `drain`.
-    const lane = new OutgoingLane(socket, meter.lanes[name], () => this.#reportLossIfWritable());
+    const lane = new OutgoingLane(socket, clock, meter.lanes[name], () =>
+      this.#reportLossIfWritable(),
+    );
     const isCurrent = (): boolean => lane === this.#main || lane === this.#bulk;
     const reader = new FrameReader(maxHelloBytes);
     let failure: Error | null = null;
@@ -267,12 +278,14 @@ export class OutgoingLink {
       this.#checkHandshake(Buffer.from(body).toString());
     } else if (kind === 'welcome' && !this.#isAccepted) {
       this.#onAccepted(lane, Buffer.from(body).toString());
-    } else if (kind === 'refused') {
-      const reason = sanitizeForLog(Buffer.from(body).toString());
+    } else if (kind === 'rejection' || kind === 'refused') {
+      const rejection = parseRejection({ kind, body });
       // Use the maximum backoff, because the peer would most likely reject a quick retry too.
       this.#retryMs = maxRetryMs;
-      if (isMain) observer.onRefused?.(to, reason);
-      throw new Error(`rejected by the peer: ${reason}`);
+      if (isMain) observer.onRefused?.(to, rejection.message);
+      const code = connectionErrorCodeOf(rejection);
+      const message = `rejected by the peer: ${rejection.message}`;
+      throw code === null ? new Error(message) : new ConnectionError(code, message);
     } else throw new Error(`unexpected ${kind} frame on an outbound connection`);
   }
 
@@ -286,6 +299,7 @@ export class OutgoingLink {
     if (token === '') this.#refuse(tooOldError('the peer'));
     if (!this.#hasPeerHandshake) this.#checkHandshake(null);
     this.#isAccepted = true;
+    this.rejection = null;
     this.#isPadded = false;
     this.#retryMs = firstRetryMs;
     this.#helloTimeoutMs = helloTimeoutMs;
@@ -359,6 +373,7 @@ export class OutgoingLink {
     this.#bulk = null;
     this.#checkpoint?.close();
     this.#hasLost = true;
+    this.rejection = this.#isAccepted || isUnanswered(cause) ? null : messageOf(cause);
     this.#isAccepted = false;
     meter.restart();
     this.#cancelTimer();

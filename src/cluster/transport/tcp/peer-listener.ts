@@ -1,15 +1,11 @@
-/**
- * Accepts inbound connections, and delivers messages from known peers only.
- *
- * Rejection messages are sent to the dialing node (the "caller"), which classifies them by their text, so they are part
- * of the peer protocol: see src/store/server/net/failure-codes.ts.
- */
+/** Accepts inbound connections, and delivers messages from known peers only. */
 
 import { randomBytes } from 'node:crypto';
 import { createServer as createTcpServer, type Server, type Socket } from 'node:net';
 import { createServer as createTlsServer, type TLSSocket, Server as TlsServer } from 'node:tls';
+import { ConnectionError } from '../../../common/connection-error.ts';
 import { interned } from '../../../common/interned.ts';
-import { messageOf } from '../../../common/message-of.ts';
+import { errorOf, messageOf } from '../../../common/message-of.ts';
 import { formatAddress, listenOn, remoteHostOf } from '../../../common/socket-address.ts';
 import type { Cancel, Clock } from '../../../replica/index.ts';
 import type { Checkpoint, Gate } from '../gate.ts';
@@ -19,6 +15,7 @@ import { detectOtherProtocol, handshakeErrorOf } from './errors.ts';
 import { type Frame, FrameError, FrameReader, frame, headerBytes, pongFrame } from './frames.ts';
 import {
   type Address,
+  claimsOf,
   type Hello,
   type Join,
   maxHelloBytes,
@@ -34,6 +31,8 @@ import {
   type TcpNetworkOptions,
   type TcpObserver,
 } from './options.ts';
+import { PacedWriter } from './paced-writer.ts';
+import { rejectionFrame } from './rejection.ts';
 import { createClientVerifier, type VerifyClient } from './verify-clients.ts';
 
 export interface PeerListenerOptions {
@@ -158,7 +157,7 @@ export class PeerListener {
     const verify = isChecked ? createClientVerifier(server, () => this.#tls ?? tls) : null;
     server.on('tlsClientError', (error, socket) => {
       const fault = handshakeErrorOf(error);
-      if (fault !== null) this.#reportRejection(socket, fault.message, null, { cause: fault });
+      if (fault !== null) this.#reportRejection(socket, fault, null);
       // Node.js leaves the socket open after a handshake timeout.
       socket.destroy();
     });
@@ -173,36 +172,29 @@ export class PeerListener {
     const cancel = this.#options.clock.after(maxHelloTimeoutMs, () => socket.destroy());
     socket.on('error', () => {});
     socket.on('close', cancel);
-    const reason = await verify(socket);
+    const rejection = await verify(socket);
     if (socket.destroyed) return;
-    if (reason === null) {
+    if (rejection === null) {
       cancel();
       return this.#onConnection(socket);
     }
     socket.once('data', (chunk: Buffer) => {
-      this.#reportRejection(socket, reason, claimedName(chunk));
-      socket.end(frame('refused', Buffer.from(reason)));
+      const { name, version } = claimsOf(chunk.subarray(headerBytes));
+      this.#reportRejection(socket, rejection, name);
+      socket.end(rejectionFrame(rejection, version));
     });
   }
 
   #reportRejection(
     socket: Socket,
-    reason: string,
+    cause: Error,
     name: string | null,
-    {
-      peer = null,
-      about,
-      cause,
-    }: { peer?: string | null; about?: string | undefined; cause?: Error } = {},
+    { peer = null, about }: { peer?: string | null; about?: string | undefined } = {},
   ): void {
     const host = remoteHostOf(socket) ?? 'an unknown host';
     const port = socket.remotePort === undefined ? '' : ` port ${socket.remotePort}`;
-    const message = `${sanitizeForLog(reason)} (a caller from ${host}${port})`;
-    this.#options.observer.onTurnedAway?.(peer, message, about, {
-      host,
-      name,
-      ...(cause && { cause }),
-    });
+    const message = `${sanitizeForLog(messageOf(cause))} (a caller from ${host}${port})`;
+    this.#options.observer.onTurnedAway?.(peer, message, about, { host, name, cause });
   }
 
   /** Closes the connection of a node that is no longer a peer. */
@@ -226,27 +218,32 @@ export class PeerListener {
     if (this.#unidentifiedCount >= maxUnidentifiedConnections) {
       this.#reportRejection(
         socket,
-        `too many unidentified connections (${maxUnidentifiedConnections})`,
+        new Error(`too many unidentified connections (${maxUnidentifiedConnections})`),
         null,
       );
       socket.destroy();
       return;
     }
     this.#unidentifiedCount++;
+    const writer = new PacedWriter(socket, clock);
     let inbound: InboundPeer | null = null;
     let hello: Hello | undefined;
+    let version = 0;
     let checkpoint: Checkpoint | undefined;
     let cancel: Cancel = () => {};
-    const reject = (reason: string): void => {
+    const reject = (rejection: Error): void => {
       checkpoint?.close();
       const known = { peer: inbound?.name ?? null, about: hello?.about };
-      this.#reportRejection(socket, reason, hello?.from ?? null, known);
-      socket.end(frame('refused', new TextEncoder().encode(reason)));
+      this.#reportRejection(socket, rejection, hello?.from ?? null, known);
+      writer.flush();
+      socket.end(rejectionFrame(rejection, version));
       // Delay the close, because closing with unread data resets the connection and could lose the reason just sent.
       cancel();
       cancel = clock.after(closeTimeoutMs, () => socket.destroy());
     };
-    cancel = clock.after(maxHelloTimeoutMs, () => reject('timed out waiting for the hello frame'));
+    cancel = clock.after(maxHelloTimeoutMs, () =>
+      reject(new Error('timed out waiting for the hello frame')),
+    );
     const reader = new FrameReader(maxHelloBytes);
     const meter = new ReceivingMeter(clock.now());
     const arrival = { bytes: 0, hasPing: false, hasEnd: false, isUnfinished: false };
@@ -265,9 +262,10 @@ export class PeerListener {
         return;
       }
       if (received.kind === 'join') return accept(this.#join(parseJoin(received.body), socket));
+      ({ version } = claimsOf(received.body));
       if (received.kind === 'question') {
         return void this.#answerDiscovery(socket, received).catch((error) =>
-          reject(messageOf(error)),
+          reject(errorOf(error)),
         );
       }
       if (received.kind !== 'hello')
@@ -277,12 +275,12 @@ export class PeerListener {
       // Run the identity check even for unknown nodes, because this node may have lost its own member list.
       checkpoint = gate?.watch(hello.from, {
         isOutgoing: false,
-        tell: (handshake) => void socket.write(frame('greeting', Buffer.from(handshake))),
+        tell: (handshake) => writer.writeInPieces(frame('greeting', Buffer.from(handshake))),
         refuse: reject,
         onOpen: () => {},
       });
       checkpoint?.hear(hello.credentials ?? null);
-      accept(this.#registerPeer(hello, socket, checkpoint));
+      accept(this.#registerPeer(hello, socket, writer, checkpoint));
     };
     socket.on('data', (chunk: Buffer) => {
       if (socket.writableEnded) return;
@@ -293,9 +291,9 @@ export class PeerListener {
         arrival.bytes = chunk.length;
         arrival.isUnfinished = reader.isUnfinished;
         const pong = meter.recordArrival(arrival, clock.now());
-        if (inbound !== null) this.#onData(inbound, socket, pong);
+        if (inbound !== null) this.#onData(inbound, socket, writer, pong);
       } catch (error) {
-        reject((inbound === null ? detectOtherProtocol(chunk) : null) ?? messageOf(error));
+        reject((inbound === null ? detectOtherProtocol(chunk) : null) ?? errorOf(error));
       }
     });
     socket.on('close', () => {
@@ -346,9 +344,16 @@ export class PeerListener {
     const { id, cluster, admit } = this.#options;
     if (hello.cluster !== cluster) {
       const [localCluster, other] = [sanitizeForLog(cluster), sanitizeForLog(hello.cluster)];
-      throw new Error(`this is the cluster "${localCluster}", and not "${other}"`);
+      throw new ConnectionError(
+        'otherCluster',
+        `this is the cluster "${localCluster}", and not "${other}"`,
+      );
     }
-    if (hello.to !== id) throw new Error(`this is node ${id}, and not ${sanitizeForLog(hello.to)}`);
+    if (hello.to !== id)
+      throw new ConnectionError(
+        'otherNode',
+        `this is node ${id}, and not ${sanitizeForLog(hello.to)}`,
+      );
     admit?.(hello.from, hello.about ?? null);
   }
 
@@ -359,11 +364,17 @@ export class PeerListener {
    *
    * @throws Error saying why the connection is refused
    */
-  #registerPeer(hello: Hello, socket: Socket, checkpoint: Checkpoint | undefined): InboundPeer {
+  #registerPeer(
+    hello: Hello,
+    socket: Socket,
+    writer: PacedWriter,
+    checkpoint: Checkpoint | undefined,
+  ): InboundPeer {
     const { id, observer, isPeer, onWelcomed } = this.#options;
     const { from, incarnation, isDurable, about } = hello;
     if (!isPeer(from)) {
-      throw new Error(
+      throw new ConnectionError(
+        'noPeer',
         `${sanitizeForLog(from)} is no peer of ${id}, which was not told its address`,
       );
     }
@@ -375,7 +386,10 @@ export class PeerListener {
       );
     }
     if (known?.socket.writable && known.earlierIncarnations.includes(incarnation)) {
-      throw new Error(`another process goes by the name ${from}, and connected more recently`);
+      throw new ConnectionError(
+        'twin',
+        `another process goes by the name ${from}, and connected more recently`,
+      );
     }
     const earlierIncarnations =
       known?.earlierIncarnations.filter((earlier) => earlier !== incarnation) ?? [];
@@ -397,7 +411,7 @@ export class PeerListener {
       silentPolls: 0,
     };
     this.#peers.set(from, inbound);
-    socket.write(frame('welcome', Buffer.from(token)));
+    writer.write(frame('welcome', Buffer.from(token)));
     observer.onWelcomed?.(from, about);
     onWelcomed(from);
     return inbound;
@@ -413,11 +427,11 @@ export class PeerListener {
   }
 
   /** Handles the arrival of any data, even a part of a long message. */
-  #onData(inbound: InboundPeer, socket: Socket, pong: Pong | null): void {
+  #onData(inbound: InboundPeer, socket: Socket, writer: PacedWriter, pong: Pong | null): void {
     inbound.silentPolls = 0;
     if (pong === null) return;
     // Skip the pong if the peer has not read the previous ones.
-    if (socket.writable && socket.writableLength === 0) socket.write(pongFrame(pong));
+    if (socket.writable && socket.writableLength === 0) writer.write(pongFrame(pong));
     if (pong.isSlow && inbound.checkpoint?.isOpen !== false) this.#options.onSlow(inbound.name);
   }
 
@@ -427,13 +441,5 @@ export class PeerListener {
       const silentMs = inbound.silentPolls++ * pingIntervalMs;
       if (silentMs >= 2 * this.#options.silenceMs(inbound.name)) inbound.socket.destroy();
     }
-  }
-}
-
-function claimedName(chunk: Buffer): string | null {
-  try {
-    return parseHello(chunk.subarray(headerBytes)).from;
-  } catch {
-    return null;
   }
 }

@@ -5,7 +5,13 @@
 
 import { type EdnEvent, readEdnEvents } from './edn-events.ts';
 import { MalformedHistory } from './history.ts';
-import { isHistoryTxt, readHistoryTxt } from './history-txt.ts';
+import {
+  eventColumns,
+  isHistoryTxt,
+  isJepsenLog,
+  readHistoryTxt,
+  readJepsenLog,
+} from './history-txt.ts';
 import { type JsonEvent, readJsonEvents } from './json-events.ts';
 
 /** A history's events and their notation. The events are parsed lazily, on each iteration. */
@@ -23,7 +29,7 @@ const nonHistoryFiles: readonly (readonly [beginning: RegExp, what: string])[] =
 
 /**
  * Detects a history's format and returns its events. Supports EDN maps (top-level or in one vector), JSON objects
- * (top-level or in one array), and Jepsen's `history.txt`.
+ * (top-level or in one array), Jepsen's `history.txt`, and its log.
  *
  * @throws MalformedHistory if the input is malformed, either immediately or during iteration
  */
@@ -33,8 +39,15 @@ export function eventsIn(text: string): EventSource {
   const reiterable = <T>(read: (text: string) => Iterator<T>): Iterable<T> => ({
     [Symbol.iterator]: () => read(text),
   });
+  // A log may begin with a bracket too, but a history's first event begins with a brace or a tag.
+  if (!/^[\s[(]*[{#;]/.test(text) && isJepsenLog(text))
+    return { notation: 'edn', events: reiterable(readJepsenLog) };
   if (/^[\s[]*\{\s*"/.test(text)) return { notation: 'json', events: reiterable(readJsonEvents) };
   if (/^\s*($|[[({#;,])/.test(text)) return { notation: 'edn', events: reiterable(readEdnEvents) };
   if (isHistoryTxt(text)) return { notation: 'edn', events: reiterable(readHistoryTxt) };
-  throw new MalformedHistory(1, "unknown format: expected EDN, JSON or Jepsen's history.txt");
+  const firstLine = text.split('\n').findIndex((row) => row.trim() !== '') + 1;
+  throw new MalformedHistory(
+    firstLine,
+    `unknown format: expected EDN, JSON or Jepsen's history.txt or log, with events such as {:process 0, :type :invoke, :f :read, :value nil} or ${eventColumns}`,
+  );
 }

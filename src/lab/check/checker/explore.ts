@@ -262,8 +262,7 @@ export class Exploration {
 
   private loop(state: State): ReadonlySet<State> {
     this.loops ??= new Map();
-    const loop = this.loops.get(state) ?? this.inFlight.loop(state);
-    this.loops.set(state, loop);
+    const loop = this.loops.getOrInsertComputed(state, () => this.inFlight.loop(state));
     return loop;
   }
 

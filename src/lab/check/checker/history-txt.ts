@@ -10,15 +10,20 @@ import { type Edn, EdnError, readFirstEdn } from './edn.ts';
 import type { EdnEvent } from './edn-events.ts';
 import { MalformedHistory } from './history.ts';
 
-/**
- * Matches an event line, with an optional logger prefix. The `s` flag lets `.` match U+2028, which a value may contain.
- */
-const eventPattern = /^(.*\bjepsen\.[\w.]+(?::| -)\s+)?(\S+\s+:(?:invoke|ok|fail|info)\s.*)$/s;
+/** Matches the columns of an event. The `s` flag lets `.` match U+2028, which a value may contain. */
+const eventPattern = /^\S+\s+:(?:invoke|ok|fail|info)\s.*$/s;
 
-/**
- * Whether the input is in Jepsen's text format. Scans the first 100,000 characters, because a log starts with unrelated
- * lines.
- */
+/** Matches a logger's name in any of Jepsen's layouts, and captures a message that begins like an event. */
+const loggedEventPattern = /\bjepsen\.[\w.]+(?::| -)?[ \t]+((?:\d+|:nemesis)[ \t]+:[^\n]*)/;
+
+const runEndPattern = /\bjepsen\.core(?::| -)?\s+Run complete/;
+
+export const eventColumns = '"0 :invoke :read nil"';
+
+/** Whether the input is the output of a Jepsen test, in which a logger has written events. */
+export const isJepsenLog = (text: string): boolean => loggedEventPattern.test(text);
+
+/** Whether one of the first lines has the columns of an event. */
 export function isHistoryTxt(text: string): boolean {
   return text
     .slice(0, 100_000)
@@ -27,23 +32,36 @@ export function isHistoryTxt(text: string): boolean {
 }
 
 /**
- * Parses the events. Skips the continuation lines of multi-line errors, and unrelated lines in a log.
+ * Parses the events that a logger has written. Other lines are skipped, even if they repeat an operation, as a checker's
+ * analysis does.
+ *
+ * @throws MalformedHistory on a malformed event, or on one of a second test
+ */
+export function* readJepsenLog(text: string): Generator<EdnEvent, void, undefined> {
+  let hasEnded = false;
+  for (const [at, row] of text.split('\n').entries()) {
+    hasEnded ||= runEndPattern.test(row);
+    const columns = loggedEventPattern.exec(row)?.[1];
+    if (columns === undefined) continue;
+    const line = at + 1;
+    if (hasEnded)
+      throw new MalformedHistory(line, 'a second test begins here; save each test in its own file');
+    yield { form: eventOf(columns, line).form, line };
+  }
+}
+
+/**
+ * Parses `history.txt`. Skips the continuation lines of multi-line errors.
  *
  * @throws MalformedHistory on any other line that is not an event
  */
 export function* readHistoryTxt(text: string): Generator<EdnEvent, void, undefined> {
-  let allowsNonEventLine = /^\S.*\bjepsen\./.test(text);
-  let line = 0;
-  for (const row of text.split('\n')) {
-    line += 1;
-    const [, logger, columns] = eventPattern.exec(row) ?? [];
-    if (columns !== undefined) {
-      const { form, hasError } = eventOf(columns, line);
-      allowsNonEventLine = hasError || logger !== undefined;
-      yield { form, line };
-    } else if (!allowsNonEventLine && row.trim() !== '') {
-      throw new MalformedHistory(line, 'expected an event such as "0 :invoke :read nil"');
-    }
+  let isInError = false;
+  for (const [at, row] of text.split('\n').entries()) {
+    if (row.trim() === '' || (isInError && !eventPattern.test(row))) continue;
+    const { form, hasError } = eventOf(row, at + 1);
+    isInError = hasError;
+    yield { form, line: at + 1 };
   }
 }
 
@@ -53,6 +71,8 @@ function eventOf(
   columns: string,
   line: number,
 ): { readonly form: Edn; readonly hasError: boolean } {
+  if (!eventPattern.test(columns))
+    throw new MalformedHistory(line, `expected an event such as ${eventColumns}`);
   try {
     const { forms, rest } = readFirstEdn(columns, columnNames.length);
     const entries = forms.map(

@@ -121,8 +121,7 @@ class StateTable {
 
   group(from: State | undefined, to: State): number {
     const effect = `${from}>${to}`;
-    const group = this.groups.get(effect) ?? this.groups.size;
-    this.groups.set(effect, group);
+    const group = this.groups.getOrInsert(effect, this.groups.size);
     return group;
   }
 }

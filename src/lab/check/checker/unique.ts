@@ -19,9 +19,8 @@ export function findRepeatedIds(generated: readonly GivenId[]): RepeatedId[] {
   const byId = new Map<string, GivenId[]>();
   const repeated: { readonly id: string; readonly calls: GivenId[] }[] = [];
   for (const call of generated.toSorted((a, b) => a.completed.rank - b.completed.rank)) {
-    const calls = byId.get(call.id) ?? [];
+    const calls = byId.getOrInsert(call.id, []);
     calls.push(call);
-    byId.set(call.id, calls);
     if (calls.length === 2) repeated.push({ id: call.id, calls });
   }
   return repeated;

@@ -164,8 +164,9 @@ export class Walk {
     }
     const shadows = new Map<number, number>();
     const nextConfigurations = found.map((it) => {
-      const shadow = shadows.get(it.shadow) ?? this.inFlight.normalizeRank(it.shadow);
-      shadows.set(it.shadow, shadow);
+      const shadow = shadows.getOrInsertComputed(it.shadow, () =>
+        this.inFlight.normalizeRank(it.shadow),
+      );
       const { state, cost, trail } = it;
       const [done, spent] = [it.done & keepMask, it.spent & keepMask];
       return { state, done, spent, shadow, cost, idle: false, trail };

@@ -170,7 +170,7 @@ function becomeCandidate(node: Node, input: InputView, view: NodeView): void {
       'leadership is transferred only to a follower',
       node.role,
     );
-  } else {
+  } else if (view.settings?.preVote !== false) {
     // A sole voter wins its pre-vote immediately, so it is never observed as a pre-candidate.
     if (node.role !== 'preCandidate') beginPreVote(node);
     const couldWin = isQuorum(membershipOf(node), (voter) => node.preVotes.has(voter));

@@ -51,6 +51,7 @@ export interface ChunkView {
 
 /** A node's in-memory state: the variables of Figure 2, and its membership. */
 export interface NodeView {
+  readonly settings?: { readonly preVote?: boolean };
   readonly currentTerm: number;
   readonly votedFor: string | null;
   readonly role:

@@ -1,11 +1,12 @@
 /** Reads the log positions and entries in the `AppendEntries` requests of a program with its own wire format. */
 
 import { isJsonObject, type Json } from '../../../machine/json.ts';
-import { type Fields, fieldsOf } from './dialect-names.ts';
+import { type Fields, fieldsOf, unknownFieldsOf } from './dialect-names.ts';
 import type { AppendEntries, LogPosition } from './message-accessors.ts';
-import type { SkippedChecks } from './skipped-checks.ts';
+import type { SkippedChecks, Subject } from './skipped-checks.ts';
 
-type Entry = { readonly term: number; readonly command: string };
+/** `command` is null if the entry has none in a known field. */
+type Entry = { readonly term: number; readonly command: string | null };
 type LogFields = Omit<AppendEntries, 'term'>;
 
 /** What a request says if it reveals nothing about the log. */
@@ -27,7 +28,8 @@ export class DialectLog {
   #maxCommitIndex = Number.NEGATIVE_INFINITY;
   /** The positions of all entries that were sent, and the first command that each had. */
   readonly #positions = new Set<string>();
-  readonly #commands = new Set<string>();
+  readonly #commands = new Set<string | null>();
+  #hasCommand = false;
   #firstEntry: string | null = null;
   #repeatsPrevious = false;
 
@@ -41,7 +43,9 @@ export class DialectLog {
   }
 
   /** Returns the log fields of a request of `term` in the course's format. Commands become JSON strings. */
-  read(fields: Fields, term: number): LogFields {
+  read(body: object, term: number): LogFields {
+    const fields = fieldsOf(body);
+    this.#checkReadable(body, fields);
     const all = this.#withoutRepeated(this.#entriesOf(fields.entries ?? []), fields);
     const dummies = all.findLastIndex((entry) => entry.term <= 0) + 1;
     const entries = all.slice(dummies);
@@ -63,7 +67,7 @@ export class DialectLog {
       for (const [offset, entry] of entries.entries())
         this.#recordEntry(previous.index + 1 + offset, entry);
     } else if (this.emptyIndex === null && Math.max(previous.index, commitIndex) > 1) {
-      this.#skipped.add('logs', 'the log grew although no request carried entries');
+      this.#skipped.confirm('logs', 'the log grew although no request carried entries');
     }
     this.#maxCommitIndex = Math.max(this.#maxCommitIndex, commitIndex);
     this.#checkCommitIndex();
@@ -76,6 +80,27 @@ export class DialectLog {
       entries,
       leaderCommit: this.#skipped.has('commits') ? 0 : Math.max(0, commitIndex + this.shift),
     };
+  }
+
+  /**
+   * Programs omit empty fields, so one request without entries or commands is no evidence. But while none has had any,
+   * they may be in an unknown field.
+   */
+  #checkReadable(body: object, { entries }: Fields): void {
+    const list = Array.isArray(entries) ? entries : [];
+    if (entries !== undefined || this.#positions.size > 0) this.#skipped.markRead('logs');
+    else this.#markUnread('logs', 'append request', 'entries', body);
+    this.#hasCommand ||= list.some((entry) => (entryOf(entry)?.command ?? null) !== null);
+    if (this.#hasCommand) this.#skipped.markRead('commands');
+    else for (const entry of list) this.#markUnread('commands', 'entry', 'command', entry);
+  }
+
+  #markUnread(subject: Subject, what: string, field: string, object: unknown): void {
+    const unknown = isJsonObject(object) ? unknownFieldsOf(object) : [];
+    if (unknown.length === 0) return;
+    const names = unknown.slice(0, 8).join(', ');
+    const reason = `no ${what} had the field "${field}". If that is in one of its unknown fields (${names}), rename it, or move it to the top level`;
+    this.#skipped.markUnread(subject, reason);
   }
 
   #entriesOf(list: unknown): readonly Entry[] {
@@ -160,7 +185,7 @@ function entryOf(entry: Json): Entry | null {
   const fields = isJsonObject(entry) ? fieldsOf(entry) : {};
   const term = integerOf(fields.term);
   if (term === null) return null;
-  return { term, command: sortedJson(fields.command ?? null) };
+  return { term, command: (fields.command ?? null) === null ? null : sortedJson(fields.command) };
 }
 
 /** Serializes a value with sorted keys, because their order may change whenever a node encodes the value. */

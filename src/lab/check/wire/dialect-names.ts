@@ -57,6 +57,12 @@ export function fieldsOf(object: object): Fields {
   return found;
 }
 
+/** Returns the names of the fields of a message or an entry that are neither known nor part of every message. */
+export const unknownFieldsOf = (object: object): string[] =>
+  Object.keys(object).filter(
+    (name) => fieldOf(name) === null && !['type', 'msg_id', 'in_reply_to'].includes(name),
+  );
+
 function lookUp<Name extends string>(table: Record<Name, RegExp>, name: string): Name | null {
   const plain = name.replace(/[^a-z]/gi, '').toLowerCase();
   for (const known in table) if (table[known].test(plain)) return known;

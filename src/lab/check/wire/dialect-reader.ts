@@ -71,7 +71,7 @@ export class DialectReader {
         this.#hasLeader = true;
         if (!this.#hasGrantedVote)
           this.skipped.add('votes', 'no response with vote_granted preceded the first leader');
-        return { leaderId: src, ...this.log.read(fields, term) };
+        return { leaderId: src, ...this.log.read(body, term) };
       case 'AppendEntriesResult':
         return { success: fields.success === true };
     }
@@ -89,8 +89,7 @@ export class DialectReader {
   }
 
   #voteRequestsOf(candidate: string, voter: string): { id: unknown; term: number }[] {
-    const requests = this.#voteRequests.get(`${candidate} ${voter}`) ?? [];
-    this.#voteRequests.set(`${candidate} ${voter}`, requests);
+    const requests = this.#voteRequests.getOrInsert(`${candidate} ${voter}`, []);
     if (requests.length > maxVoteRequests) requests.shift();
     return requests;
   }

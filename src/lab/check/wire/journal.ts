@@ -106,8 +106,8 @@ export class Journal {
     const failureTrace = this.#events.filter((it) => included.has(it));
     const omitted = this.#background.filter((it) => !included.has(it));
     const last = omitted.at(-1);
-    if (last === undefined) return failureTrace;
-    const text = `some faults and elections up to ${last.atMs} ms are omitted`;
+    const background = last ? `, and so are some faults and elections up to ${last.atMs} ms` : '';
+    const text = `messages that do not prove the failure are omitted${background}`;
     return [{ kind: 'remark', atMs: 0, text }, ...failureTrace];
   }
 

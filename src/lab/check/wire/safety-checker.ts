@@ -81,7 +81,8 @@ export class SafetyChecker {
   /** All entries seen so far, keyed by index and term. */
   readonly #entries = new Map<string, Entry>();
   readonly #committed = new Map<number, Commitment>();
-  #hasSnapshot = false;
+  /** How many comparisons each check has made. */
+  readonly #comparisons = new Map<CheckName, number>();
 
   /** @param onViolation is called for the first violation of each check. It may throw to end the run */
   constructor(nodeCount: number, journal: Journal, onViolation: OnViolation) {
@@ -98,31 +99,43 @@ export class SafetyChecker {
       .map(({ node }) => node);
   }
 
-  /** Says why a check has had nothing to examine so far. Returns null if it has had something. */
+  /** Says why a check has compared nothing so far. Returns null if it has compared something. */
   whyIdle(check: CheckName): string | null {
+    // These three checks hold a later leader to the committed entries.
+    const laterLeader: readonly CheckName[] = ['missing entry', 'other entry', 'overwrite'];
+    const related = laterLeader.includes(check) ? laterLeader : [check];
+    if (related.some((it) => this.#comparisons.has(it))) return null;
     const terms = [...this.#leaderships.keys()];
     const firstCommit = this.#committed.values().next().value;
     switch (check) {
       case 'term':
-        return this.#acknowledgementsBeforeCrash.size > 0 ? null : 'no restart';
+        return this.#acknowledgementsBeforeCrash.size > 0
+          ? 'no message after a restart'
+          : 'no restart';
       case 'vote':
+        return 'no vote was granted';
       case 'quorum of votes':
-        return this.#voters.size > 0 ? null : 'no vote was granted';
       case 'two leaders':
-        return terms.length > 0 ? null : 'no leader';
+        return 'no leader';
       case 'append only':
       case 'command':
-        return this.#entries.size > 0 ? null : 'no entry was sent';
+        return this.#entries.size > 0 ? 'no entry was sent twice' : 'no entry was sent';
       case 'quorum of copies':
-        return firstCommit ? null : 'no commit was announced';
+        return 'no commit was announced';
       case 'missing entry':
       case 'other entry':
       case 'overwrite':
         if (!firstCommit) return 'no commit was announced';
-        return terms.some((term) => term > firstCommit.by.term) ? null : 'no change of leader';
+        return terms.some((term) => term > firstCommit.by.term)
+          ? 'no later leader referred to a committed entry'
+          : 'no change of leader';
       case 'snapshot':
-        return this.#hasSnapshot ? null : 'no snapshot was sent';
+        return 'no snapshot was sent';
     }
+  }
+
+  #count(check: CheckName): void {
+    this.#comparisons.set(check, (this.#comparisons.get(check) ?? 0) + 1);
   }
 
   /** The first entry with this command that a leader has sent. */
@@ -144,12 +157,12 @@ export class SafetyChecker {
   arrived(recorded: RecordedMessage): void {
     const { src, dest, body } = recorded.message;
     if (body.type === 'RequestVoteResult' && body['voteGranted']) {
-      getOrInsert(this.#voters, `${dest} ${termOf(recorded)}`, new Map()).set(src, recorded);
+      this.#voters.getOrInsert(`${dest} ${termOf(recorded)}`, new Map()).set(src, recorded);
     }
     if (body.type !== 'AppendEntries') return;
     const { prevLogIndex, entries } = requestOf(recorded);
     for (const [offset, { term }] of entries.entries()) {
-      getOrInsert(this.#holdersOf(prevLogIndex + 1 + offset, term), dest, recorded);
+      this.#holdersOf(prevLogIndex + 1 + offset, term).getOrInsert(dest, recorded);
     }
   }
 
@@ -176,6 +189,7 @@ export class SafetyChecker {
     const { src, body } = recorded.message;
     const term = termOf(recorded);
     const before = this.#acknowledgementsBeforeCrash.get(src);
+    if (before !== undefined) this.#count('term');
     if (before !== undefined && term < termOf(before)) {
       const expected = `term ${termOf(before)} or higher from ${src}, which had accepted a request of that term`;
       const evidence = [before, recorded, ...this.#journal.lastCrashOf(src)];
@@ -192,8 +206,9 @@ export class SafetyChecker {
 
   #checkVote(recorded: RecordedMessage, candidate: string): void {
     const { src } = recorded.message;
-    const first = getOrInsert(this.#votes, `${src} ${termOf(recorded)}`, recorded);
+    const first = this.#votes.getOrInsert(`${src} ${termOf(recorded)}`, recorded);
     const chosen = first.message.body.type === 'RequestVote' ? src : first.message.dest;
+    if (src !== candidate) this.#count('vote');
     if (chosen === candidate) return;
     const expected = `at most one vote from ${src} in term ${termOf(recorded)}`;
     const actual = `it voted for ${chosen}, and then for ${candidate}`;
@@ -206,10 +221,11 @@ export class SafetyChecker {
    */
   #leadershipOf(recorded: RecordedMessage): Leadership {
     const [node, term] = [recorded.message.src, termOf(recorded)];
-    const leaders = getOrInsert(this.#leaderships, term, []);
+    const leaders = this.#leaderships.getOrInsert(term, []);
     const known = leaders.find((it) => it.node === node);
     if (known !== undefined) return known;
     const [rival] = leaders;
+    this.#count('two leaders');
     if (rival !== undefined) {
       const expected = `at most one leader in term ${term}`;
       const actual = `both ${rival.node} and ${node} acted as its leader`;
@@ -232,7 +248,7 @@ export class SafetyChecker {
     const index = Number(recorded.message.body['lastIncludedIndex']);
     const slot = { term: Number(recorded.message.body['lastIncludedTerm']), recorded };
     if (index === 0) return;
-    this.#hasSnapshot = true;
+    this.#count('snapshot');
     const known = this.#committed.get(index)?.slot ?? leader.log.get(index) ?? slot;
     const holders = this.#holdersOf(index, slot.term);
     if (known.term !== slot.term || !this.#isMajority(holders.size)) {
@@ -276,6 +292,7 @@ export class SafetyChecker {
     const votes = this.#voters.get(`${node} ${term}`) ?? new Map<string, RecordedMessage>();
     const voters = new Set([node, ...votes.keys()]);
     const candidacy = this.#votes.get(`${node} ${term}`);
+    this.#count('quorum of votes');
     if (!this.#isMajority(voters.size)) {
       const expected = `that ${node} leads term ${term} only with the votes of a majority in this term`;
       const actual = `it sent ${recorded.message.body.type} with only the votes of ${[...voters].join(' and ')}`;
@@ -289,7 +306,9 @@ export class SafetyChecker {
     }
     const lastIndex = Number(candidacy?.message.body['lastLogIndex'] ?? Number.POSITIVE_INFINITY);
     for (const [index, commitment] of this.#committed) {
-      if (index <= lastIndex || commitment.by.term > term) continue;
+      if (commitment.by.term > term || lastIndex === Number.POSITIVE_INFINITY) continue;
+      this.#count('missing entry');
+      if (index <= lastIndex) continue;
       const actual = `its log ended at index ${lastIndex}`;
       const proof = [recorded, candidacy ?? recorded];
       return this.#report('missing entry', () =>
@@ -300,6 +319,7 @@ export class SafetyChecker {
 
   #checkSlot(leader: Leadership, index: number, slot: Slot): void {
     const known = rememberSlot(leader, index, slot);
+    if (known !== slot) this.#count('append only');
     if (known.term !== slot.term) {
       const expected = `that ${leader.node} keeps its entries while it leads term ${leader.term}`;
       const actual = `its entry at index ${index} had term ${known.term}, and then term ${slot.term}`;
@@ -308,6 +328,7 @@ export class SafetyChecker {
       );
     }
     const commitment = this.#committed.get(index);
+    if (commitment !== undefined && commitment.by.term < leader.term) this.#count('other entry');
     if (commitment === undefined || commitment.slot.term === slot.term) return;
     // A stale leader from an earlier term may still send entries that a later leader has replaced.
     if (commitment.by.term > leader.term) return;
@@ -324,8 +345,9 @@ export class SafetyChecker {
   ): void {
     const command = formatCommand(entry.command);
     const fresh = { index, term: entry.term, command, recorded, holders: new Map() };
-    const known = getOrInsert(this.#entries, `${index} ${entry.term}`, fresh);
-    getOrInsert(known.holders, recorded.message.src, recorded);
+    const known = this.#entries.getOrInsert(`${index} ${entry.term}`, fresh);
+    known.holders.getOrInsert(recorded.message.src, recorded);
+    if (known !== fresh && entry.command !== null) this.#count('command');
     if (known.command === command) return;
     const expected = `the same command in every entry with index ${index} and term ${entry.term}`;
     const actual = `one holds ${excerpt(known.command, 160)}, and another ${excerpt(command, 160)}`;
@@ -338,7 +360,7 @@ export class SafetyChecker {
     const { slot, by, recorded } = commitment;
     // Every log starts with its dummy entry of term 0, if the program has one.
     if (slot.term === 0) return;
-    const known = getOrInsert(this.#committed, index, commitment);
+    const known = this.#committed.getOrInsert(index, commitment);
     if (known.slot.term !== slot.term) {
       const actual = `it has committed an entry of term ${slot.term} there`;
       this.#report('other entry', () =>
@@ -347,6 +369,7 @@ export class SafetyChecker {
     }
     const holders = this.#holdersOf(index, slot.term);
     const nodes = new Set([by.node, ...holders.keys()]);
+    this.#count('quorum of copies');
     if (this.#isMajority(nodes.size)) return;
     const expected = `that ${by.node} commits index ${index} only when a majority has its entry`;
     const commitSignal = isOfType(recorded, 'AppendEntries')
@@ -403,15 +426,9 @@ export class SafetyChecker {
   }
 }
 
-/** Stores the value unless the key is present, and returns the stored value. */
-function getOrInsert<Key, Value>(map: Map<Key, Value>, key: Key, value: NoInfer<Value>): Value {
-  if (!map.has(key)) map.set(key, value);
-  return map.get(key) ?? value;
-}
-
 function rememberSlot(leader: Leadership, index: number, slot: Slot): Slot {
   if (!leader.log.has(index)) leader.uncommitted.set(index, slot);
-  return getOrInsert(leader.log, index, slot);
+  return leader.log.getOrInsert(index, slot);
 }
 
 function createViolation(

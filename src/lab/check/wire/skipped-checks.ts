@@ -32,8 +32,29 @@ export class SkippedChecks {
   /** The first reason for each subject. */
   readonly #reasons = new Map<Subject, string>();
 
+  /** The subjects whose reason is that nothing of them could be read so far. */
+  readonly #unread = new Set<Subject>();
+
+  /** Skips a subject's checks for the rest of the run. */
   add(subject: Subject, reason: string): void {
-    if (!this.has(subject)) this.#reasons.set(subject, reason);
+    if (this.#unread.delete(subject) || !this.has(subject)) this.#reasons.set(subject, reason);
+  }
+
+  /** Skips a subject's checks until `markRead` is called. */
+  markUnread(subject: Subject, reason: string): void {
+    if (this.has(subject)) return;
+    this.#reasons.set(subject, reason);
+    this.#unread.add(subject);
+  }
+
+  /** Like `add`, but keeps the reason of `markUnread`, which says what to rename. */
+  confirm(subject: Subject, reason: string): void {
+    this.#unread.delete(subject);
+    this.add(subject, reason);
+  }
+
+  markRead(subject: Subject): void {
+    if (this.#unread.delete(subject)) this.#reasons.delete(subject);
   }
 
   has(subject: Subject): boolean {

@@ -81,12 +81,20 @@ export class WireMonitor {
    * message is ignored.
    */
   sent(atMs: number, original: Message): RecordedMessage | null {
-    this.#nowMs = atMs;
     const message = this.format.read(original);
-    if (message === null) return null;
+    return message && this.sentAs(atMs, message, original.body);
+  }
+
+  /** Like `sent`, for a message that the caller has translated to the course's format. */
+  sentAs(
+    atMs: number,
+    message: Message,
+    original: Message['body'] = message.body,
+  ): RecordedMessage {
+    this.#nowMs = atMs;
     this.#journal.trim(journalLength);
     const recorded = this.#journal.recordMessage(atMs, message);
-    recorded.original = original.body;
+    recorded.original = original;
     const overwrite = this.nodes.get(message.src)?.sent(recorded) ?? null;
     if (this.end === null) this.#safetyChecker.sent(recorded);
     if (overwrite !== null) this.#reportOverwrite(message.src, overwrite);
@@ -95,7 +103,7 @@ export class WireMonitor {
 
   arrived(atMs: number, recorded: RecordedMessage): void {
     recorded.arrivesMs = atMs;
-    this.format.arrived(recorded.message);
+    if (this.format.raftTypes.size > 0) this.format.arrived(recorded.message);
     this.nodes.get(recorded.message.dest)?.arrived(recorded);
     if (this.end === null) this.#safetyChecker.arrived(recorded);
   }
@@ -123,11 +131,22 @@ export class WireMonitor {
   get coverage(): Coverage {
     const all = Object.entries(checksByRule)
       .filter(([, check]) => this.format.allows(check))
-      .map(([rule, check]) => ({ rule, reason: this.#safetyChecker.whyIdle(check) }));
+      .map(([rule, check]) => ({ rule, reason: this.#whyIdle(check) }));
+    const hasCommands = this.format.allows('command') && this.#whyIdle('command') === null;
+    const nameOf = (rule: string): string =>
+      rule === 'log-matching' && !hasCommands ? `${rule} (only terms)` : rule;
     return {
-      tested: all.flatMap(({ rule, reason }) => (reason === null ? rule : [])),
+      tested: all.flatMap(({ rule, reason }) => (reason === null ? nameOf(rule) : [])),
       untested: all.flatMap(({ rule, reason }) => (reason === null ? [] : { rule, reason })),
     };
+  }
+
+  /** What the checker has not seen may have been in a message that it cannot read. */
+  #whyIdle(check: CheckName): string | null {
+    const reason = this.#safetyChecker.whyIdle(check);
+    const { otherTypes } = this.format;
+    if (reason === null || otherTypes.size === 0 || reason === 'no restart') return reason;
+    return `${reason}, unless in the unknown messages ${[...otherTypes].join(', ')}`;
   }
 
   /** The inferred states of each node, without the parts that the messages leave ambiguous. */

@@ -68,8 +68,13 @@ export function validateReplyFields(reply: Body, type: string, names: readonly s
   }
 }
 
-function errorCompletion(reply: Body, isReadOnly: boolean): Completion {
-  const code = typeof reply['code'] === 'number' ? reply['code'] : -1;
+/** The error in the history for an error reply without an integer code. */
+export const missingCodeError = 'error reply without a code';
+
+export function errorCompletion(reply: Body, isReadOnly: boolean): Completion {
+  const { code } = reply;
+  if (typeof code !== 'number' || !Number.isInteger(code))
+    return { type: isReadOnly ? 'fail' : 'info', error: missingCodeError };
   const text = typeof reply['text'] === 'string' ? reply['text'] : '';
   return { type: isReadOnly || isDefiniteCode(code) ? 'fail' : 'info', error: [code, text] };
 }

@@ -66,6 +66,8 @@ export interface CheckContext {
   readonly lineOf: (event: ClientEvent) => number;
   /** Nodes whose output the harness has stopped reading. They are not required to answer the final reads. */
   readonly silenced?: ReadonlySet<string>;
+  /** The directory of the history, if it is known. */
+  readonly directory?: string | undefined;
 }
 
 export interface WorkloadResult {
@@ -80,6 +82,10 @@ export interface WorkloadResult {
 
 export interface WorkloadDefinition {
   readonly name: string;
+  /** Whether the workload comes from a user's module. */
+  readonly isCustom?: true;
+  /** Prepares a run's directory, and returns further environment variables for the nodes. */
+  readonly nodeEnv?: (directory: string) => { readonly [name: string]: string };
   /** All values of `f` in operations, in display order. */
   readonly functions: readonly string[];
   /** `--concurrency` must be a multiple of this. */

@@ -2,14 +2,14 @@
 
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
-import { fileURLToPath } from 'node:url';
 import { UsageError } from '../../../cli/exit-status.ts';
+import { packageFile } from '../../../common/package-file.ts';
 import type { Command } from '../../run/process/subprocess.ts';
 import type { Environment } from './installation.ts';
 import type { Preset } from './preset.ts';
 import type { Selection } from './selection.ts';
 
-const repository = fileURLToPath(new URL('../../../../../', import.meta.url));
+const repository = packageFile('');
 
 /** The path of the raftwright CLI. `bin/` is next to `maelstrom/` in every installation. */
 export const raftwright: string = join(repository, 'bin', 'raftwright');

@@ -8,6 +8,7 @@ import type { Cancel, Clock } from '../../../replica/index.ts';
 import type { AnyBody, MaelstromNetwork } from '../network/maelstrom-network.ts';
 import type { Rng } from '../rng.ts';
 import { Client } from './client.ts';
+import { firstManualProcess } from './manual-process.ts';
 import { isNegativeReply } from './observation.ts';
 import { type CompletionBase, MalformedReply, type Protocol, type Workload } from './workload.ts';
 
@@ -61,9 +62,6 @@ interface Worker<B extends AnyBody> {
   /** Whether `client` must be replaced before the next operation, because its last one had an unknown outcome. */
   isOutdated: boolean;
 }
-
-/** The lowest process number for requests that a user sends manually. Generated load uses lower numbers. */
-export const firstManualProcess = 3_000_000;
 
 /**
  * The name of a process's client in the network. Client numbers start at the node count, because the lower numbers

@@ -29,6 +29,10 @@ export interface FinishedRun {
   readonly messages: MessageCounts;
   /** Descriptions of the nodes' Maelstrom protocol violations. */
   readonly protocolViolations: readonly string[];
+  /** Descriptions of the nodes that have stopped for good. */
+  readonly halts?: readonly string[];
+  /** The directory of the run's results. */
+  readonly directory?: string;
 }
 
 export interface CheckedRun {
@@ -46,7 +50,7 @@ const maxProtocolViolations = 5;
 
 export function checkRun(options: HarnessOptions, run: FinishedRun): CheckedRun {
   const { workload, nodes, concurrency, latency, consistencyModels } = options;
-  const { events, messages, protocolViolations } = run;
+  const { events, messages, protocolViolations, halts = [], directory } = run;
   const statistics = computeStatistics(events, messages, workload.functions);
   const operations = classifyOperations(events, {
     nodes,
@@ -55,14 +59,18 @@ export function checkRun(options: HarnessOptions, run: FinishedRun): CheckedRun 
     latencyMs: latency.meanMs,
     answersAlone: workload.answersAlone?.(consistencyModels) ?? false,
   });
-  const context = { nodes, concurrency, consistencyModels };
+  const context = { nodes, concurrency, consistencyModels, directory };
   const judgement = checkWorkloadHistory(workload, events, context);
   const findings: Finding[] = [
     ...protocolViolations.slice(0, maxProtocolViolations).map(invalid),
+    // What the clients saw may be correct, but the run has not tested the cluster that it should.
+    ...halts.map((reason): Finding => ({ verdict: 'unknown', reason })),
     ...judgement.reasons.map((reason) => ({ verdict: judgement.verdict, reason })),
-    ...checkSuccesses(statistics),
     ...checkAvailability(statistics, options.availability),
   ];
+  // A missing success matters only if nothing else explains the run. With --play, the user decides what a run contains.
+  if (findings.length === 0 && !(options.play && statistics.all.ok > 0))
+    findings.push(...checkSuccesses(statistics));
   const verdicts = [judgement.verdict, ...findings.map(({ verdict }) => verdict)];
   return {
     verdict: worstOf(verdicts),
@@ -147,14 +155,15 @@ function worstOf(verdicts: readonly Verdict[]): Verdict {
 
 /** Requires a success for each operation type, because a system that rejects everything is trivially safe. */
 function checkSuccesses({ all, byFunction }: Statistics): Finding[] {
-  // A cas succeeds only if it guesses the value, so in a short run a correct node may have no success.
-  const advice = all.ok > 0 ? '. If there were only a few, raise --rate or --time-limit' : '';
   return Object.entries(byFunction)
     .filter(([, { ok }]) => ok === 0)
-    .map(([f]) => ({
-      verdict: 'unknown',
-      reason: `no ${f} succeeded, so the history is inconclusive${advice}`,
-    }));
+    .map(([f, { invoked }]) => {
+      // A cas succeeds only if it guesses the value, about one time in five.
+      const mayBeChance = all.ok > 0 && invoked < 50;
+      const advice = mayBeChance ? '. For more attempts, raise --rate or --time-limit' : '';
+      const reason = `no ${f} succeeded, out of ${invoked}, so the history is inconclusive${advice}`;
+      return { verdict: 'unknown', reason };
+    });
 }
 
 function checkAvailability({ all }: Statistics, required: Availability | null): Finding[] {

@@ -1,5 +1,6 @@
 /** Writes the HTML report pages at the end of a harness run. */
 
+import { missingCodeError } from '../../check/workloads/strict-protocol.ts';
 import { plural } from '../../model/counts.ts';
 import type { HistoryEvent } from '../../model/history/history.ts';
 import { recordOfHistory, unknownRolesNote } from '../../show/runs/history-record.ts';
@@ -27,7 +28,7 @@ export function writeHarnessPages(
       checkerStatistics: judgement.figures,
       checked: judgement.linearizability ?? null,
       title: `${workload.name}: ${plural(nodes.length, 'node')}`,
-      warnings: [],
+      warnings: describeMissingCodes(events),
       settings: harnessSettings(options),
       nodes,
       minDurationMs: timeLimitSeconds * 1000,
@@ -47,4 +48,12 @@ export function writeHarnessPages(
     options.print(`cannot create the diagram: ${(error as Error).message}`);
     return write(null);
   }
+}
+
+function describeMissingCodes(events: readonly HistoryEvent[]): string[] {
+  const count = events.filter((it) => 'error' in it && it.error === missingCodeError).length;
+  if (count === 0) return [];
+  return [
+    `the field "code" was missing or not an integer in ${count} of the error replies. They count as timeouts, so the check cannot find a wrong "key does not exist" (20) or cas mismatch (22).`,
+  ];
 }

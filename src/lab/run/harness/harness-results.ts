@@ -24,7 +24,7 @@ export interface EndedRun {
 export function concludeRun(ended: EndedRun, run: FinishedRun): Omit<HarnessResult, 'failover'> {
   const { options, directory, loadSeconds } = ended;
   directory.writeLines('history.jsonl', linesOf(run.events));
-  const checked = checkRun(options, run);
+  const checked = checkRun(options, { ...run, directory: directory.path });
   const { verdict, reasons, claim, statistics, bound, judgement } = checked;
   writeResults(ended, verdict, reasons, checked);
   const { warnings, traced, samples } = writeHarnessPages(
@@ -86,6 +86,7 @@ function writeResults(
     strict: true,
     loadSeconds,
     clientTimeoutMs: timeoutOf(options),
+    ...(workload.isCustom && { requestTypes: workload.functions }),
     options: { workload: workload.name, ...others },
   };
   directory.write('results.json', `${JSON.stringify(results, null, 2)}\n`);

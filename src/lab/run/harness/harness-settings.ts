@@ -21,32 +21,36 @@ export interface ReportedOptions {
 }
 
 export function harnessSettings(options: ReportedOptions): (readonly [string, string])[] {
-  const { bin, args, nodes, latency, seed, rate, concurrency } = options;
+  const { bin, args, nodes, seed, rate, concurrency } = options;
   const { faults: kinds, nemesisIntervalSeconds, timeLimitSeconds } = options;
   const faults = `${kinds.join(', ')}; each kind every ${nemesisIntervalSeconds} s on average`;
   const first = options.isolateLeader === true ? 'leader isolation, then ' : '';
-  const changes = options.play === true ? ' at the start; the timeline shows any changes' : '';
   return [
     ['node program', [bin, ...args].join(' ')],
     ['nodes', nodes.join(' ')],
     ['clients', String(concurrency)],
     ['rate', `${rate} operations per second, for ${timeLimitSeconds} s`],
-    ['latency between servers', `${latency.meanMs} ms, ${latency.distribution}${changes}`],
+    ['latency between servers', describeLatency(options)],
     ['faults', options.play === true ? 'manual' : first + (kinds.length > 0 ? faults : 'none')],
     ['seed', String(seed)],
   ];
 }
 
+function describeLatency({ latency, play }: Pick<ReportedOptions, 'latency' | 'play'>): string {
+  const changes = play === true ? ' at the start; the timeline shows any changes' : '';
+  return `${latency.meanMs} ms, ${latency.distribution}${changes}`;
+}
+
 /** Returns the run's settings for the trace header. */
 export function traceSettingsOf(options: HarnessOptions): TraceHeader['about'] {
-  const { workload, bin, args, seed, rate, concurrency, latency, messageCostMs, faults } = options;
+  const { workload, bin, args, seed, rate, concurrency, messageCostMs, faults } = options;
   return {
     workload: workload.name,
     'node program': [bin, ...args].join(' '),
     seed: String(seed),
     rate: String(rate),
     clients: String(concurrency),
-    latency: `${latency.meanMs} ms, ${latency.distribution}`,
+    latency: describeLatency(options),
     // This key is stored in traces, so it must not change.
     'processor time for a message': `${messageCostMs} ms`,
     faults:

@@ -167,18 +167,21 @@ function serializeNetworkEvent(kind: NetworkEvent, envelope: Envelope<Body>): st
   return `"kind":"send","id":${id},${names},${body}`;
 }
 
+/** Matches the beginning of a bundle, which may be relayed, up to its `parts`. */
+const bundlePattern = /^"body":(\{"type":"relay",[^{]*"message":)?\{"type":"bundle","parts":(?=")/;
+
 /**
  * A `bundle` message holds several messages encoded in one string. Decodes that string, so that the trace contains
  * plain JSON.
  */
 function decodeBundleParts(body: string): string {
-  const start = '"body":{"type":"bundle","parts":';
-  const end = '}}';
-  if (!body.startsWith(`${start}"`)) return body;
+  const [start, relay] = bundlePattern.exec(body) ?? [];
+  if (start === undefined) return body;
+  const closing = relay === undefined ? '}}' : '}}}';
   try {
-    const parts: string = JSON.parse(body.slice(start.length, -end.length));
+    const parts: string = JSON.parse(body.slice(start.length, -closing.length));
     JSON.parse(parts);
-    return start + parts + end;
+    return start + parts + closing;
   } catch {
     return body; // another node program may use the `bundle` type for a different format
   }

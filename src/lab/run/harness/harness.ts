@@ -133,6 +133,9 @@ class Harness {
     this.#cluster = new Cluster({
       ...options,
       env: {
+        // A node resolves the path of its workload against this.
+        PWD: process.cwd(),
+        ...options.workload.nodeEnv?.(this.#directory.path),
         RAFTWRIGHT_RUN: this.#directory.runName,
         RAFTWRIGHT_HARNESS: this.#nodeData,
         RAFTWRIGHT_METRICS_SAMPLES: resolve(this.#directory.file(samplesFolder)),
@@ -146,6 +149,7 @@ class Harness {
       onTrailingText: (node, text) => this.#problems.reportTrailingText(node, text),
       onStderrLine: (node, line) => {
         if (options.logStderr) options.print(`${node}: ${line}`);
+        this.#problems.readLogLine(node, line);
       },
       onRestarted: (node, tookMs) => this.#recordFaultEvent({ f: 'restarted', node, tookMs }),
       onOverflow: () => this.#trace.countOverflow(),
@@ -159,7 +163,10 @@ class Harness {
       const result = await this.#runAndCheck();
       await this.#play?.close({
         verdict: result.verdict,
-        text: verdictLine(result, 'the report'),
+        text:
+          result.verdict === 'unknown'
+            ? `UNKNOWN: ${result.reasons[0]}`
+            : verdictLine(result, 'the report'),
         reportUrl,
       });
       return result;
@@ -196,6 +203,7 @@ class Harness {
       events: this.#history.events,
       messages: this.#trace.counts,
       protocolViolations: this.#problems.violations,
+      halts: this.#problems.halts,
     });
     return { ...result, failover: this.#describeFailover() };
   }

@@ -44,7 +44,7 @@ export class MessageCost {
     this.#clock = clock;
     const perMs = iterationsPerMs();
     this.#iterationsPerMessage = costMs * perMs;
-    const script = new URL('./message-cost-thread.js', import.meta.url);
+    const script = new URL('./message-cost-thread.ts', import.meta.url);
     const workerData = { owed: this.#backlog, share: Math.ceil(perMs / 5) };
     const count = Math.min(threadsPerNode * nodeCount, maxThreads);
     this.#threads = Array.from({ length: count }, () => new Worker(script, { workerData }));

@@ -1,14 +1,19 @@
 /** Reports the mistakes that nodes make in Maelstrom's protocol during a run. */
 
+import { haltPrefix } from '../../../maelstrom/watching/node-logging.ts';
 import type { FaultEvent } from '../../model/faults/nemesis.ts';
 import type { BadLine } from './cluster.ts';
 
 /** The number of violations that are printed as they occur. */
 const maxPrintedViolations = 20;
 
+const haltPattern = new RegExp(`^\\S+Z \\S+: ${haltPrefix}(.*)`);
+
 export class NodeProblems {
   /** Descriptions of the protocol violations, which make the run invalid. */
   readonly violations: string[] = [];
+  /** Says for each node that has stopped for good why it has. */
+  readonly halts: string[] = [];
   /** Services and nodes for which a warning was printed. */
   readonly #warnedAbout = new Set<string>();
   readonly #print: (line: string) => void;
@@ -29,6 +34,16 @@ export class NodeProblems {
       `node ${node} printed a line to stdout that is not a valid message (${problem}): ${line}\n` +
         `  Its further output is ignored, as under Maelstrom. ${advice}`,
     );
+  }
+
+  /** A node of raftwright that halts keeps running, and answers with errors. Only its log says so. */
+  readLogLine(node: string, line: string): void {
+    const reason = haltPattern.exec(line)?.[1];
+    if (reason === undefined) return;
+    const halt = `node ${node} stopped for good: ${reason} (see node-logs/${node}.log)`;
+    if (this.halts.includes(halt)) return;
+    this.halts.push(halt);
+    this.#print(`FAULT: ${halt}`);
   }
 
   reportMalformedReply(node: string, problem: string): void {

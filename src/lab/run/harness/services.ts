@@ -9,10 +9,10 @@
  *   Each replica timestamps writes with its own counter, so the older of two writes may win.
  * - `lin-tso` returns increasing timestamps, starting at 0.
  *
- * A request of a type that a service does not know gets no reply.
+ * Keys and values are compared as in Clojure, so 1 does not equal 1.0. A request of a type that a service does not know gets no reply.
  */
 
-import { canonicalJson, type Json } from '../../../machine/json.ts';
+import { ExactNumber, isJsonObject, type Json } from '../../../machine/json.ts';
 import { errorCodes } from '../../../maelstrom/errors.ts';
 import type { Body } from '../../../maelstrom/message.ts';
 import type { MaelstromNetwork } from '../../model/network/maelstrom-network.ts';
@@ -166,9 +166,21 @@ const keyDoesNotExist: Body = {
 
 function isSame(a: StoredValue, b: StoredValue): boolean {
   if (a === undefined || b === undefined) return a === b;
-  return a === b || canonicalJson(a.value) === canonicalJson(b.value);
+  return a === b || comparable(a.value) === comparable(b.value);
 }
 
 function keyOf(body: Body): string {
-  return canonicalJson(body['key'] ?? null);
+  return comparable(body['key'] ?? null);
+}
+
+/** Returns a string that is the same for values that Clojure considers equal. An integer never equals a double. */
+function comparable(value: Json): string {
+  if (typeof value === 'number' || value instanceof ExactNumber) {
+    const text = JSON.stringify(value);
+    return /[.e]/i.test(text) ? `double ${Number(text)}` : String(BigInt(text));
+  }
+  if (Array.isArray(value)) return `[${value.map(comparable)}]`;
+  if (!isJsonObject(value)) return JSON.stringify(value);
+  const members = Object.entries(value).map(([name, it]) => JSON.stringify(name) + comparable(it));
+  return `{${members.sort()}}`;
 }

@@ -14,6 +14,8 @@ export interface HarnessResults {
   readonly clientTimeoutMs: number | null;
   /** The run's message counts, or null if the run was aborted. */
   readonly statistics: { readonly messages: MessageCounts } | null;
+  /** The request types of a user's own workload. Null for a built-in one. */
+  readonly requestTypes: readonly string[] | null;
   /** The run's options, or null if they are missing or malformed. */
   readonly options: HarnessResultsOptions | null;
 }
@@ -55,6 +57,7 @@ export function readHarnessResults(files: RunFiles): HarnessResults | null {
     history: historyVerdict(history, reasons),
     clientTimeoutMs: typeof clientTimeoutMs === 'number' ? clientTimeoutMs : null,
     statistics: isMessages(messages) ? { messages } : null,
+    requestTypes: isStringArray(json['requestTypes']) ? (json['requestTypes'] as string[]) : null,
     options: isOptions(options) ? { consistencyModels: [], ...options, ...actual } : null,
   };
 }

@@ -119,6 +119,16 @@ function workloadOf(
   files: RunFiles,
 ): WorkloadDefinition {
   const name = results?.options?.workload ?? trace?.header.about['workload'] ?? linKv.name;
+  if (results?.requestTypes) {
+    // Only the user's module can check this history again, so the recorded verdict stands.
+    const { requestTypes: functions, history } = results;
+    const check = (): WorkloadResult => ({
+      verdict: history ?? 'unknown',
+      reasons: [],
+      figures: {},
+    });
+    return { ...linKv, name, functions, check };
+  }
   const workload = findWorkload(name);
   if (workload !== undefined) return workload;
   const known = workloads.map((it) => it.name).join(', ');

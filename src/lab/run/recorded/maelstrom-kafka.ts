@@ -36,8 +36,10 @@ export function fromMaelstromKafka(
     if (hasMultipleSteps(event.value)) {
       throw new MalformedHistory(lines[at], `a ${event.f} with several steps is not supported`);
     }
-    const client = clients.get(event.process) ?? { positions: new Map(), isFinal: at > lastSend };
-    clients.set(event.process, client);
+    const client = clients.getOrInsertComputed(event.process, () => ({
+      positions: new Map(),
+      isFinal: at > lastSend,
+    }));
     const converted =
       event.f === assign ? convertAssign(event, client) : convertStep(event, client);
     return client.isFinal ? { ...converted, final: true } : converted;

@@ -37,8 +37,12 @@ import {
 import { readResults } from './maelstrom-results.ts';
 import { loggedRoles } from './maelstrom-roles.ts';
 import { type MaelstromTest, readMaelstromTest } from './maelstrom-test.ts';
+import { openNodeTraces } from './maelstrom-traces.ts';
 import { combineVerdicts, summaryRowsOf } from './maelstrom-verdict.ts';
 import { RunFileError } from './run-file-error.ts';
+
+export const noDiagramNote =
+  'There is no message diagram, because the nodes wrote no traces. For one, end the command of Maelstrom with: -- --trace trace/';
 
 export function isMaelstromRun(files: RunFiles): boolean {
   return ['history.edn', 'results.edn', 'jepsen.log'].some((name) => files.has(name));
@@ -69,6 +73,7 @@ export function readMaelstromRun(files: RunFiles): RunRecord {
   const statistics = computeStatistics(events, noMessages, workload.functions);
   const titleSuffix = nodes.length === 0 ? '' : `: ${plural(nodes.length, 'node')}`;
   const outcome = combineVerdicts(results, checkResult, workload, files);
+  const trace = test.zeroMs === null ? null : openNodeTraces(files.directory, test.zeroMs);
   const record = recordOfHistory({
     ...outcome,
     reasons: history.isRebuilt ? [...outcome.reasons, rebuiltHistoryNote] : outcome.reasons,
@@ -90,7 +95,7 @@ export function readMaelstromRun(files: RunFiles): RunRecord {
     validLabel: workload.validWord ?? 'valid',
     claim: workload.claim({ consistencyModels: models }),
     answersAlone: workload.answersAlone?.(models) ?? false,
-    trace: null,
+    trace,
     samples: readSamples(files.directory, nodes, test.zeroMs),
     whyNoRoles: `Roles are not known, because ${
       test.zeroMs === null
@@ -103,7 +108,7 @@ export function readMaelstromRun(files: RunFiles): RunRecord {
         : [
             'The availability bound is unknown: jepsen.log does not record the latency and the nodes.',
           ]),
-      'There is no message diagram, because Maelstrom records messages in its own format. It draws messages.svg when a run completes.',
+      ...(trace === null ? [noDiagramNote] : []),
     ],
   });
   if (test.zeroMs === null) return record;

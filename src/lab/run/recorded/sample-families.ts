@@ -47,7 +47,7 @@ export const sampleFamilies: readonly SampleFamily[] = [
   })),
   labelled('raft_elections_started_total', 'kind', ({ roleChanges }) => ({
     pre_vote: roleChanges['electionTimeout'] ?? 0,
-    vote: roleChanges['preVoteWon'] ?? 0,
+    vote: (roleChanges['preVoteWon'] ?? 0) + (roleChanges['preVoteSkipped'] ?? 0),
   })),
   plain('raft_elections_won_total', (it) => it.roleChanges['electionWon'] ?? 0),
   plain('raft_commit_index', (it) => it.commitIndex),

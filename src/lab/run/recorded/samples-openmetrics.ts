@@ -12,7 +12,9 @@ import {
   type NodeSample,
   type SamplesByNode,
 } from '../../../observe/samples/sample.ts';
+import type { Scrape } from '../../../observe/samples/scrape.ts';
 import { type Reading, type SampleFamily, sampleFamilies } from './sample-families.ts';
+import { scrapesAsOpenMetrics } from './scrapes-openmetrics.ts';
 
 /** The `reason` of the synthetic sample that marks a process's exit. */
 const exitReason = 'ended';
@@ -29,19 +31,26 @@ const up: SampleFamily = {
  * Yields a run's samples as chunks of OpenMetrics text. Each run gets its own `job` label, because the dashboard treats
  * a job as one cluster.
  */
-export function* samplesAsOpenMetrics(samples: SamplesByNode, run: string): Generator<string> {
+export function* samplesAsOpenMetrics(
+  samples: SamplesByNode,
+  run: string,
+  scrapesOf: (node: string) => readonly Scrape[] = () => [],
+): Generator<string> {
   const nodes = [...samples].map(([node, nodeSamples]) => ({
     target: labelPairs(
       ['job', 'test_run', 'instance', 'node'],
       [`raftwright-${run}`, run, node, node],
     ),
     samples: withExitSamples(nodeSamples),
+    scrapes: scrapesOf(node),
   }));
   for (const family of [up, ...sampleFamilies]) {
     const { name, type } = family;
     yield `# TYPE ${type === 'counter' ? baseName(name) : name} ${type}\n`;
     for (const node of nodes) yield* seriesOf(family, node.samples, node.target);
   }
+  // Samples have only the main metrics, but they also show what happens between two scrapes.
+  yield* scrapesAsOpenMetrics(nodes, new Set(sampleFamilies.map(({ name }) => name)));
   yield '# EOF\n';
 }
 

@@ -24,7 +24,7 @@ export function renderDiagram({ title, header, events, links }: Diagram): string
   return renderPage({
     title,
     style: diagramStyle,
-    script: new URL('./browser/diagram.js', import.meta.url),
+    script: 'diagram',
     data,
     body: [
       `<header><h1>${escapeHtml(title)}</h1>${navigation(links)}</header>`,

@@ -19,7 +19,8 @@ export function clusterOfRun(run: RunRecord): ClusterHistory | undefined {
   const { byNode, zeroMs = null } = samples ?? {};
   if (byNode !== undefined && byNode.size > 0 && zeroMs !== null) {
     const history = clusterHistory(byNode, Math.round(zeroMs), { fromMs: 0, toMs: durationMs });
-    const story = [...history.story, ...(traced?.userNarration ?? [])];
+    const violations = traced?.invariants?.violations ?? [];
+    const story = [...history.story, ...(traced?.userNarration ?? []), ...violations];
     return withRelaying(withExactLinks({ ...history, story }, run));
   }
   const history = traced?.history;

@@ -17,6 +17,7 @@ import {
   whyNot,
 } from '../../check/checker/index.ts';
 import type { HistoryEvent } from '../../model/history/history.ts';
+import { describeProcess } from '../../model/workload/manual-process.ts';
 import type {
   CounterexampleInput,
   NonLinearizableKey,
@@ -174,7 +175,7 @@ function describeLeftOut(
   }
   if (overwrites !== null) {
     lines.push(
-      `Operations that completed before ${showOperation(overwrites)} of process ${overwrites.process} began cannot explain the result, because that write succeeded and overwrote their effects.`,
+      `Operations that completed before ${showOperation(overwrites)} by ${describeProcess(overwrites.process)} began cannot explain the result, because that write succeeded and overwrote their effects.`,
     );
   }
   if (loosened.size > 0) {
@@ -188,7 +189,9 @@ function describeLeftOut(
     lines.push('This counterexample may not be minimal, because minimization stopped early.');
   }
   if (refused.length > 0) {
-    const some = refused.slice(0, 3).map((it) => `${showOperation(it)} of process ${it.process}`);
+    const some = refused
+      .slice(0, 3)
+      .map((it) => `${showOperation(it)} by ${describeProcess(it.process)}`);
     const more = refused.length > some.length ? `, and ${refused.length - some.length} more` : '';
     lines.push(`Failed operations that would have written that value: ${some.join(', ')}${more}.`);
   }

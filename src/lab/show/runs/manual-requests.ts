@@ -131,9 +131,9 @@ const itemsOf = (value: unknown): Fields[] => (Array.isArray(value) ? value.map(
 export function* entriesIn(
   body: Fields,
 ): Generator<EntryId & { readonly commands: readonly Fields[] }> {
-  for (const part of body['type'] === 'bundle' ? itemsOf(body['parts']) : [body]) {
-    const { prevLogIndex, prevIndex, entries } =
-      part['type'] === 'relay' ? fieldsOf(part['message']) : part;
+  const envelope = body['type'] === 'relay' ? fieldsOf(body['message']) : body;
+  const parts = envelope['type'] === 'bundle' ? itemsOf(envelope['parts']) : [envelope];
+  for (const { prevLogIndex, prevIndex, entries } of parts) {
     for (const [offset, { term, command }] of itemsOf(entries).entries()) {
       const index = Number(prevLogIndex ?? prevIndex) + 1 + offset;
       yield {

@@ -34,8 +34,9 @@ export class TraceHistory {
     if (event.kind === 'invoke') {
       const { f, key, value, client, final } = event;
       if (!this.#functions.includes(f)) return;
-      const process = this.#processes.get(client) ?? this.#firstProcessOf(client);
-      this.#processes.set(client, process);
+      const process = this.#processes.getOrInsertComputed(client, () =>
+        this.#firstProcessOf(client),
+      );
       const phase = final === undefined ? {} : { final };
       const invocation = { time, process, type: 'invoke', f, key, value, ...phase } as ClientEvent;
       this.#open.set(event.operation, { client, invocation });

@@ -10,6 +10,8 @@ import type { Fault } from '../../../observe/pages/timeline.ts';
 import { sampleIntervalMs } from '../../../observe/samples/sample.ts';
 import type { FaultTraceEvent, TraceEvent } from '../../../observe/trace/format.ts';
 import type { RecordedMessage } from '../../check/wire/journal.ts';
+import { readOwnLine, startsOwnFormat } from '../../check/wire/own-format.ts';
+import type { Message } from '../../check/wire/violation.ts';
 import { type Coverage, WireMonitor } from '../../check/wire/wire-monitor.ts';
 import {
   describeElections,
@@ -32,8 +34,8 @@ export interface InvariantResult {
   /** Warnings that checks were skipped or stopped early, or that nodes lost their state in a restart. */
   readonly warnings: readonly string[];
   readonly coverage: Coverage;
-  /** Whether the messages have the course's wire format, so that its grader can test the program. */
-  readonly isCourseFormat: boolean;
+  /** The messages' wire format. The course's grader can test only programs in its own. */
+  readonly format: 'course' | 'dialect' | 'own';
 }
 
 export class TracedCluster {
@@ -47,8 +49,12 @@ export class TracedCluster {
   /** Messages between nodes, by ID. */
   readonly #inFlight = new Map<
     number,
-    { from: string; to: string; line: RecordedMessage | null }
+    { from: string; to: string; lines: readonly RecordedMessage[] }
   >();
+  /** Whether the nodes are raftwright's own. Null before their first message. */
+  #isOwnFormat: boolean | null = null;
+  /** The messages of the relayed envelopes in that format. */
+  readonly #relayed = new Map<string, readonly RecordedMessage[]>();
   readonly #latencyChanges: { readonly atMs: number; readonly text: string }[] = [];
   readonly #killed = new Set<string>();
   readonly #restarts: ClusterEvent[] = [];
@@ -67,8 +73,11 @@ export class TracedCluster {
     this.#detectForwarding(event);
     if (event.kind === 'send' && nodes.has(event.from) && nodes.has(event.to)) {
       const { id, from, to, body } = event;
-      const line = this.#monitor.sent(atMs, { src: from, dest: to, body });
-      this.#inFlight.set(id, { from, to, line });
+      const message = { src: from, dest: to, body };
+      this.#isOwnFormat ??= startsOwnFormat(body);
+      const line = this.#isOwnFormat ? null : this.#monitor.sent(atMs, message);
+      const lines = this.#isOwnFormat ? this.#sentOwn(atMs, message) : line ? [line] : [];
+      this.#inFlight.set(id, { from, to, lines });
       this.requests.recordEntriesIn(line?.message.body ?? body);
     } else if (event.kind === 'send' && event.body.type === 'init') {
       // Delay reporting a crash until `init` is sent to the restarted node. Messages from the killed process can appear
@@ -80,13 +89,24 @@ export class TracedCluster {
     this.advance(atMs);
   }
 
+  /** Checks the messages in a line of raftwright's own node. Returns those that reach their receiver with it. */
+  #sentOwn(atMs: number, line: Message): readonly RecordedMessage[] {
+    const { relayKey, messages, isLast } = readOwnLine(line);
+    let recorded: readonly RecordedMessage[] = messages.map((it) => this.#monitor.sentAs(atMs, it));
+    if (relayKey === null) return recorded;
+    if (recorded.length > 0) this.#relayed.set(relayKey, recorded);
+    else recorded = this.#relayed.get(relayKey) ?? [];
+    return isLast ? recorded : [];
+  }
+
   advance(nowMs: number): void {
     this.#traffic.advance(nowMs);
     for (const node of this.#monitor.nodes.values()) node.advance(nowMs);
   }
 
-  /** Whether node states could be inferred. That requires messages in a known wire format. */
+  /** Whether node states could be inferred. That requires messages in a known wire format. raftwright's own node reports its state itself. */
   get hasStates(): boolean {
+    if (this.#isOwnFormat) return false;
     const { format, nodes } = this.#monitor;
     // With only its votes understood, a working cluster would appear to hold elections forever.
     if (!format.hasLeader && format.otherTypes.size > 0) return false;
@@ -128,7 +148,12 @@ export class TracedCluster {
     const story = [...this.userNarration, ...this.#restarts];
     if (!this.hasStates) {
       const note = this.unknownFormatNote ?? noMessagesNote;
-      return { ...common, states: this.#nodes.map(() => []), story, note };
+      return {
+        ...common,
+        states: this.#nodes.map(() => []),
+        story: [...story, ...this.#violations()],
+        note,
+      };
     }
     const { states } = this.#monitor;
     return {
@@ -144,10 +169,10 @@ export class TracedCluster {
     return format.indexShift > 0 && !format.isAmbiguous('logs') ? [shiftedIndexesNote] : [];
   }
 
-  /** The result of checking Raft's invariants; null if the nodes do not use a known wire format. */
+  /** The result of checking Raft's invariants; null if none of the nodes' messages could be read. */
   get invariants(): InvariantResult | null {
-    if (!this.hasStates) return null;
     const { end, format, coverage, nodesWithLostState: lost } = this.#monitor;
+    if (format.raftTypes.size === 0 && !this.#isOwnFormat) return null;
     const warnings = [...format.skippedChecks];
     if (lost.length > 0) {
       warnings.push(
@@ -163,7 +188,7 @@ export class TracedCluster {
       violations: this.#violations(),
       warnings,
       coverage,
-      isCourseFormat: !format.isDialect,
+      format: this.#isOwnFormat ? 'own' : format.isDialect ? 'dialect' : 'course',
     };
   }
 
@@ -173,7 +198,7 @@ export class TracedCluster {
   }
 
   #violations(): ClusterEvent[] {
-    const inFlight = new Set<unknown>([...this.#inFlight.values()].map(({ line }) => line));
+    const inFlight = new Set<unknown>([...this.#inFlight.values()].flatMap(({ lines }) => lines));
     return this.#monitor.violations.map(({ evidence, ...violation }) => {
       const event = narrateViolation({
         ...violation,
@@ -198,7 +223,7 @@ export class TracedCluster {
     if (message === undefined) return;
     this.#inFlight.delete(id);
     this.#traffic.add(atMs, message.from, message.to, isDelivered);
-    if (isDelivered && message.line !== null) this.#monitor.arrived(atMs, message.line);
+    if (isDelivered) for (const line of message.lines) this.#monitor.arrived(atMs, line);
   }
 
   #recordFault(atMs: number, { fault, phase, nodes, text }: FaultTraceEvent): void {

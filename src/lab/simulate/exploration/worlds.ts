@@ -50,6 +50,13 @@ const electionWorlds: readonly World[] = [
     budgets: { timeouts: 2, crashes: 1 },
   }),
   worldOf({
+    name: 'plain-elections',
+    description: 'Three nodes campaign without pre-vote and check-quorum, as in Figure 2.',
+    ids: abc,
+    settings: { preVote: false, checkQuorum: false },
+    budgets: { timeouts: 2 },
+  }),
+  worldOf({
     name: 'pre-votes',
     description:
       'Pre-votes are sent as messages instead of always being granted, and may arrive late or from an earlier round.',

@@ -3,7 +3,7 @@
  * clients or the checks, and `apply` gets the machine version.
  */
 
-import { messageOf } from '../../../common/message-of.ts';
+import { messageOf, stackOf } from '../../../common/message-of.ts';
 import { isDate, isMap, isSet, isUint8Array } from '../../../common/realm.ts';
 import { EncodedSnapshots, type SnapshotFormat } from '../../../machine/encoded-snapshots.ts';
 import { ExactNumber } from '../../../machine/json.ts';
@@ -11,6 +11,7 @@ import { bytesFormat, jsonFormat } from '../../../machine/json-format.ts';
 import { findJsonProblem } from '../../../machine/json-problem.ts';
 import type { Assembler, StateMachine } from '../../../machine/machine.ts';
 import { concatBytes } from '../../../machine/snapshot-parts.ts';
+import { showValue } from './show-value.ts';
 
 export interface UserMachineOptions<Command, Query, Result, Snapshot> {
   /** Creates a state machine in its initial state. */
@@ -18,6 +19,10 @@ export interface UserMachineOptions<Command, Query, Result, Snapshot> {
   readonly snapshotFormat?: SnapshotFormat<Snapshot> | undefined;
   /** The second argument of `apply`. Default: none. */
   readonly machineVersion?: number | undefined;
+  /** See `SimulateOptions`. */
+  readonly invariant?:
+    | ((machine: StateMachine<Command, Query, Result, Snapshot>) => unknown)
+    | undefined;
 }
 
 export class IsolatedMachine<C, Q, R, S> implements StateMachine<C, Q, R, Uint8Array> {
@@ -26,9 +31,15 @@ export class IsolatedMachine<C, Q, R, S> implements StateMachine<C, Q, R, Uint8A
   readonly #machine: StateMachine<C, Q, R, S>;
   readonly #snapshots: EncodedSnapshots<C, Q, R, S>;
   readonly #version: number | undefined;
+  readonly #invariant: () => unknown;
+  readonly #onBroken: ((detail: string) => void) | undefined;
 
-  constructor({ createMachine, snapshotFormat, machineVersion }: UserMachineOptions<C, Q, R, S>) {
+  /** @param onBroken called if the invariant does not hold. Without it, the invariant is not checked */
+  constructor(options: UserMachineOptions<C, Q, R, S>, onBroken?: (detail: string) => void) {
+    const { createMachine, snapshotFormat, machineVersion, invariant } = options;
+    this.#onBroken = onBroken;
     const machine = createMachine();
+    this.#invariant = () => invariant?.(machine);
     const format = snapshotFormat ?? defaultFormatOf(machine);
     this.#machine = machine;
     this.#snapshots = new EncodedSnapshots(machine, format);
@@ -38,8 +49,27 @@ export class IsolatedMachine<C, Q, R, S> implements StateMachine<C, Q, R, Uint8A
   }
 
   apply(command: C): R {
-    if (this.#version === undefined) return copyOf(this.#machine.apply(copyOf(command)));
-    return copyOf(this.#machine.apply(copyOf(command), this.#version));
+    const version = this.#version === undefined ? [] : [this.#version];
+    let result: R;
+    try {
+      result = copyOf(this.#machine.apply(copyOf(command), ...version));
+    } catch (cause) {
+      const where = `, while applying ${showValue(command)}`;
+      const error = new Error(messageOf(cause) + where, { cause });
+      error.stack = stackOf(cause).replace(/$/m, () => where);
+      throw error;
+    }
+    this.#checkInvariant(() => `after ${showValue(command)}`);
+    return result;
+  }
+
+  #checkInvariant(when: () => string): void {
+    if (this.#onBroken === undefined) return;
+    try {
+      if (this.#invariant() === false) this.#onBroken(`it is false ${when()}`);
+    } catch (error) {
+      this.#onBroken(`it has thrown ${when()}: ${stackOf(error)}`);
+    }
   }
 
   query(query: Q): R {
@@ -56,6 +86,7 @@ export class IsolatedMachine<C, Q, R, S> implements StateMachine<C, Q, R, Uint8A
 
   restore(snapshot: Uint8Array): void {
     this.#snapshots.restore(copyOf(snapshot));
+    this.#checkInvariant(() => 'after a restore');
   }
 
   restoreParts(bytes: number): Assembler<Uint8Array, void> {

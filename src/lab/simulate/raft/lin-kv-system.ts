@@ -1,18 +1,22 @@
 /** Runs the `bin/lin-kv` node in the simulator, with its Maelstrom protocol layer and Maelstrom's lin-kv workload. */
 
+import { EncodedSnapshots } from '../../../machine/encoded-snapshots.ts';
 import { parseJson } from '../../../machine/json.ts';
-import type { KeyValueMachine } from '../../../machine/key-value.ts';
-import { type LoggedCommand, loggedCommandFormat, serveLinKv } from '../../../maelstrom/lin-kv.ts';
+import { bytesFormat } from '../../../machine/json-format.ts';
+import { KeyValueMachine } from '../../../machine/key-value.ts';
+import { type LoggedCommand, loggedCommandFormat } from '../../../maelstrom/lin-kv.ts';
 import type { Body } from '../../../maelstrom/message.ts';
 import { MaelstromNode } from '../../../maelstrom/node.ts';
 import type { ServingReplica, ServingSessions } from '../../../maelstrom/observer.ts';
-import { mayArriveTwice } from '../../../maelstrom/transport/peer-packets.ts';
+import { serveWorkload } from '../../../maelstrom/serve-workload.ts';
+import { linKv } from '../../../maelstrom/workloads/lin-kv.ts';
 import { checkHistory, describeResult } from '../../check/checker/index.ts';
 import { asCheckerHistory } from '../../check/workloads/checker-history.ts';
 import { LinKvWorkload, linKvProtocol, type Operation } from '../../check/workloads/lin-kv.ts';
 import { History } from '../../model/history/history.ts';
 import { Rng } from '../../model/rng.ts';
 import type { Completion } from '../../model/workload/client-operation.ts';
+import { mayArriveTwice } from './bundles.ts';
 import { ObservedMachine } from './observed-machine.ts';
 import { type Plan, settingsOf } from './plan.ts';
 import type { Clients, HistoryVerdict, NodeContext, NodeProcess, System } from './system.ts';
@@ -34,7 +38,7 @@ export const linKvSystem: System<LoggedCommand, Operation, Completion, Body> = {
 class LinKvProcess implements NodeProcess<Body> {
   readonly #node: MaelstromNode;
   #replica: ServingReplica | null = null;
-  #machine: KeyValueMachine | null = null;
+  readonly #machine = new KeyValueMachine();
   #sessions: ServingSessions | null = null;
 
   constructor(context: NodeContext<LoggedCommand, Body>) {
@@ -49,28 +53,35 @@ class LinKvProcess implements NodeProcess<Body> {
         flush: (taken) => taken?.(),
       },
       clock,
-      log: (line) => onViolation('no handler fails', line),
+      // The observer reports the rest of what a node logs, with the node's name.
+      log: (line) => !line.startsWith(`${name}: `) && onViolation('no handler fails', line),
     });
-    serveLinKv(this.#node, {
-      createStore: () => context.store,
-      seed: context.seed,
-      requestTimeoutMs: plan.requestTimeoutMs,
-      clock,
-      settings: settingsOf(plan, nodes.indexOf(name)),
-      sessionLimits: { maxSessions, maxResults, maxResultBytes },
-      tickMs: plan.tickMs,
-      relaying: plan.relaying !== 0,
-      wrapMachine: (machine) => new ObservedMachine(machine, context.onApplied),
-      observer: {
-        onStart: (replica, machine, sessions) => {
-          this.#replica = replica;
-          this.#machine = machine;
-          this.#sessions = sessions;
+    const encoded = new EncodedSnapshots(this.#machine, linKv.machine.snapshots);
+    const create = () => new ObservedMachine(encoded, context.onApplied);
+    const machine = { ...linKv.machine, create, snapshots: bytesFormat };
+    serveWorkload(
+      this.#node,
+      { name: linKv.name, requests: linKv.requests, machine },
+      {
+        createStore: () => context.store,
+        seed: context.seed,
+        requestTimeoutMs: plan.requestTimeoutMs,
+        clock,
+        settings: settingsOf(plan, nodes.indexOf(name)),
+        sessionLimits: { maxSessions, maxResults, maxResultBytes },
+        tickMs: plan.tickMs,
+        relaying: plan.relaying !== 0,
+        observer: {
+          onStart: (replica, _machine, sessions) => {
+            this.#replica = replica;
+            this.#sessions = sessions;
+          },
+          onMalformedPeerMessage: (_from, fault) =>
+            onViolation('nodes understand each other', fault),
+          ...context.observer,
         },
-        onMalformedPeerMessage: (_from, fault) => onViolation('nodes understand each other', fault),
-        ...context.observer,
       },
-    });
+    );
     const body = { type: 'init', msg_id: 1, node_id: name, node_ids: nodes };
     this.#node.receive({ src: initClient, dest: name, body });
   }
@@ -80,7 +91,7 @@ class LinKvProcess implements NodeProcess<Body> {
   }
 
   machineState(): string {
-    const items = this.#machine?.snapshot() ?? [];
+    const items = this.#machine.snapshot();
     const sessionState = Buffer.from(this.#sessions?.snapshot() ?? []).toString('latin1');
     return [...items.map((item) => JSON.stringify(item)), sessionState].join('\n');
   }

@@ -31,6 +31,14 @@ import { OperationRecord } from './operation-record.ts';
 import { type Plan, settingsOf } from './plan.ts';
 import { checkSnapshotParts } from './snapshot-parts-check.ts';
 import type { Clients, NodeContext, NodeProcess, System } from './system.ts';
+import { invariantRule } from './violation.ts';
+
+/** One of a client's earlier operations. */
+export interface EarlierOperation<Command, Query, Result> {
+  readonly operation: Operation<Command, Query>;
+  /** Null if the client got no reply. */
+  readonly outcome: Outcome<Result> | null;
+}
 
 export interface MachineSystemOptions<Command, Query, Result, Snapshot>
   extends UserMachineOptions<Command, Query, Result, Snapshot> {
@@ -38,7 +46,11 @@ export interface MachineSystemOptions<Command, Query, Result, Snapshot>
    * Returns a client's next operation. `random` returns numbers from 0 to 1; any other source of randomness makes runs
    * irreproducible.
    */
-  readonly nextOperation: (rng: () => number, client: number) => Operation<Command, Query>;
+  readonly nextOperation: (
+    rng: () => number,
+    client: number,
+    earlier: readonly EarlierOperation<Command, Query, Result>[],
+  ) => Operation<Command, Query>;
   /** The size of a command in bytes. Default: 100. */
   readonly sizeOf?: (command: Command) => number;
 }
@@ -86,7 +98,9 @@ class ReplicaProcess<C, Q, R, S> implements NodeProcess<MachineBody<C, Q, R>> {
     this.#context = context;
     const { name, nodes, plan, clock, store, observer, onViolation } = context;
     const { sizeOf = () => 100 } = options;
-    this.#machine = withoutNumbers(new IsolatedMachine(options));
+    this.#machine = withoutNumbers(
+      new IsolatedMachine(options, (detail) => onViolation(invariantRule, detail)),
+    );
     void ClusterReplica.start<NumberedCommand<C>, Q, R>({
       id: asNodeId(name),
       membership: membershipOf(nodes.map(asNodeId)),
@@ -160,10 +174,15 @@ function createClients<C, Q, R, S>(
   const resultWeight = resultBytes + resultOverheadBytes;
   const limits = { ...plan, resultWeight };
   const createMachine = (): IsolatedMachine<C, Q, R, S> => new IsolatedMachine(options);
-  const record = new OperationRecord<C, Q, R>(createMachine, limits);
+  const record = new OperationRecord<C, Q, R>(createMachine);
+  const earlier = new Map<number, EarlierOperation<C, Q, R>[]>();
   let count = 0;
   const next = (client: number): NumberedOperation<C, Q> => {
-    const drawn = options.nextOperation(() => rng.fraction(), client);
+    const drawn = options.nextOperation(
+      () => rng.fraction(),
+      client,
+      earlier.getOrInsert(client, []),
+    );
     // The workload may reuse its objects.
     const operation: Operation<C, Q> =
       drawn.kind === 'query'
@@ -173,14 +192,21 @@ function createClients<C, Q, R, S>(
   };
   return {
     concurrency: nodes * clientsPerNode * 2,
-    workload: { next, replaceProcess() {} },
+    workload: {
+      next,
+      completed(client, { operation }, { outcome }) {
+        const own = operation.kind === 'query' ? operation : copyOf(operation);
+        earlier.get(client)?.push({ operation: own, outcome: copyOf(outcome) });
+      },
+      replaceProcess() {},
+    },
     protocol: protocol(),
     history: record,
     probe: () => next(0),
     check(committed) {
-      const history = record.check(committed);
-      if (history.verdict !== 'valid') return history;
       const effective = effectiveCommands<NumberedCommand<C>>(committed, limits);
+      const history = record.check(effective, committed.length);
+      if (history.verdict !== 'valid') return history;
       return checkSnapshotParts(
         createMachine,
         effective.map(({ command }) => command.command),

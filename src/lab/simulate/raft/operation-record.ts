@@ -13,7 +13,6 @@
  */
 
 import type { StateMachine } from '../../../machine/machine.ts';
-import type { LogEntry } from '../../check/invariants/node-tracker.ts';
 import { isSameValue } from '../../check/invariants/same-value.ts';
 import type { Recorder } from '../../model/workload/load.ts';
 import type {
@@ -21,13 +20,12 @@ import type {
   NumberedOperation,
   OperationCompletion,
 } from '../../model/workload/numbered-operation.ts';
-import {
-  type EffectiveCommand,
-  effectiveCommands,
-  type SessionModelLimits,
-} from './effective-commands.ts';
+import type { EffectiveCommand } from './effective-commands.ts';
 import { showValue } from './show-value.ts';
 import type { HistoryVerdict } from './system.ts';
+
+/** The machine whose results are expected. */
+export type Model<C, Q, R> = Pick<StateMachine<C, Q, R, unknown>, 'apply' | 'query'>;
 
 interface RecordedOperation<C, Q, R> {
   readonly number: number;
@@ -57,14 +55,12 @@ class HistoryViolationError extends Error {
 export class OperationRecord<C, Q, R>
   implements Recorder<NumberedOperation<C, Q>, OperationCompletion<R>>
 {
-  readonly #createMachine: () => StateMachine<C, Q, R, unknown>;
-  readonly #limits: SessionModelLimits;
+  readonly #createMachine: () => Model<C, Q, R>;
   readonly #operations = new Map<number, RecordedOperation<C, Q, R>>();
   #events = 0;
 
-  constructor(createMachine: () => StateMachine<C, Q, R, unknown>, limits: SessionModelLimits) {
+  constructor(createMachine: () => Model<C, Q, R>) {
     this.#createMachine = createMachine;
-    this.#limits = limits;
   }
 
   invoke(_timeMs: number, _process: number, { number, operation }: NumberedOperation<C, Q>): void {
@@ -85,13 +81,15 @@ export class OperationRecord<C, Q, R>
     operation.completion = completion;
   }
 
-  /** Checks the recorded client operations against `committed`, the complete log from index 1. */
-  check(committed: readonly LogEntry[]): HistoryVerdict {
+  /** Checks the recorded client operations against the commands that have taken effect, in a log that ends at `lastIndex`. */
+  check(
+    effective: readonly EffectiveCommand<NumberedCommand<C>>[],
+    lastIndex: number,
+  ): HistoryVerdict {
     try {
-      const effective = effectiveCommands<NumberedCommand<C>>(committed, this.#limits);
       const logIndexes = this.#indexCommands(effective);
       const queries = this.#queries();
-      this.#replay(committed.length, effective, logIndexes, queries);
+      this.#replay(lastIndex, effective, logIndexes, queries);
       this.#checkRealTime(logIndexes, queries);
       return { verdict: 'valid' };
     } catch (error) {
@@ -122,8 +120,9 @@ export class OperationRecord<C, Q, R>
       // The acknowledged index may be higher than the effective one, because a retry appends a duplicate entry.
       if (logIndex === undefined || completion.outcome.index < logIndex) {
         const detail =
-          `operation ${number} was acknowledged at index ${completion.outcome.index}, ` +
-          `but takes effect at ${logIndex}`;
+          logIndex === undefined
+            ? `operation ${number} was acknowledged, but never takes effect`
+            : `operation ${number} was acknowledged at index ${completion.outcome.index}, but takes effect at ${logIndex}`;
         throw new HistoryViolationError('an acknowledged command is committed', detail);
       }
     }
@@ -172,7 +171,7 @@ export class OperationRecord<C, Q, R>
   }
 
   #compare(
-    machine: StateMachine<C, Q, R, unknown>,
+    machine: Model<C, Q, R>,
     { index, command: { operation, command } }: EffectiveCommand<NumberedCommand<C>>,
   ): void {
     const result = machine.apply(command);

@@ -11,7 +11,7 @@ import type { Plan } from './plan.ts';
 interface Dependencies {
   readonly clock: Clock;
   readonly network: { readonly congestion: number; readonly sentAmongServers: number };
-  readonly nodes: readonly { readonly view: RaftView | null }[];
+  readonly nodes: readonly { readonly view: RaftView | null; readonly isCorrupted: boolean }[];
 }
 
 /** The part of `Recovery` that the overload check uses. */
@@ -121,7 +121,9 @@ export class OverloadCheck {
       (idleWindowMs * (1 + faults.clockSpread)) / (settings.heartbeatTicks * tickMs);
     const maxMessages = 2 * (nodes - 1) * Math.ceil(heartbeats + 1);
     this.isIdle = now - before <= maxMessages;
-    if (this.isIdle || idleMs <= this.#limitMs) return;
+    // The others keep probing a node that is lost for good. Their backoff must first exceed the idle window.
+    const backoffMs = this.#dependencies.nodes.some((it) => it.isCorrupted) ? 2 * idleWindowMs : 0;
+    if (this.isIdle || idleMs <= this.#limitMs + backoffMs) return;
     const detail = `${now - before} messages were sent in ${idleWindowMs} ms, but heartbeats need at most ${maxMessages}`;
     this.#fail('an idle cluster sends only heartbeats and their responses', detail);
   }

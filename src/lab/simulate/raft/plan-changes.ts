@@ -3,7 +3,7 @@
 import { defaultSettings, type Settings } from '../../../raft/index.ts';
 import { scenarioSettings } from '../scenario/world.ts';
 import { type Faults, noFaults } from './faults.ts';
-import { drawPlan, maxNodes, type Plan, type PlanChanges } from './plan.ts';
+import { drawPlan, maxNodes, overridableSettings, type Plan, type PlanChanges } from './plan.ts';
 
 /** Thrown for a plan override that cannot be parsed. */
 export class PlanChangeError extends Error {
@@ -130,14 +130,14 @@ export function mergeChanges(first: PlanChanges, later: PlanChanges): PlanChange
 }
 
 function parseSetting(name: string, value: string): Partial<Settings> {
-  if (!Object.hasOwn(defaultSettings, name)) {
-    throw unknownParameterError('settings', name, Object.keys(defaultSettings));
+  if (!Object.hasOwn(overridableSettings, name)) {
+    throw unknownParameterError('settings', name, Object.keys(overridableSettings));
   }
   const text = `settings.${name}=${value}`;
-  if (name === 'leaseReads') {
+  if (typeof overridableSettings[name as keyof Settings] === 'boolean') {
     if (value !== 'true' && value !== 'false')
       throw new PlanChangeError(`${text}: must be true or false`);
-    return { leaseReads: value === 'true' };
+    return { [name]: value === 'true' };
   }
   if (name !== 'electionTimeoutTicks') {
     return { [name]: parseNumber(text, value, integer(mayBeZero.includes(name) ? 0 : 1)) };

@@ -117,7 +117,8 @@ export function drawPlan(seed: number, changes: PlanChanges = {}): Plan {
   });
   const allFaults = Object.assign(faults, fileFaults, overloads, stall, faultOverrides);
   const limits = generateLimits(new Rng(Math.imul(seed, 0x9e3779b1) ^ 0x2545f491), nodes);
-  const leaseReads = wantsLeases && mayTrustClocks(allFaults);
+  const { preVote = true, checkQuorum = true } = settingOverrides ?? {};
+  const leaseReads = wantsLeases && preVote && checkQuorum && mayTrustClocks(allFaults);
   // The request timeout must allow for the processing delay `deferMs`, which still applies during recovery. In that
   // phase, all nodes receive a request at once, so a request may have to wait for one entry per node.
   const isOneByOne = settings.maxInflightAppends === 1 || settings.maxInflightBytes === 1;
@@ -181,7 +182,8 @@ function generateStall(
   plan: Pick<Plan, 'nodes' | 'tickMs' | 'settings'> & { readonly faults: Partial<Faults> },
 ): Partial<Faults> {
   const { nodes, tickMs, settings, faults } = plan;
-  if (!faults.capacity) return { stallMs: 0, capacityAfterStall: 0 };
+  // Without pre-vote, each retry is a new term that voids the queued requests, so a stalled network need not recover.
+  if (!faults.capacity || settings.preVote === false) return { stallMs: 0, capacityAfterStall: 0 };
   const rng = new Rng(Math.imul(seed, 0x9e3779b1) ^ 0x3c6ef372);
   const heartbeats = (2000 * (nodes - 1)) / (settings.heartbeatTicks * tickMs);
   return {
@@ -277,10 +279,17 @@ function generateSettings(rng: Rng, isCoarse: boolean): Settings {
   };
 }
 
+/** The settings that a plan override may name, with their defaults. */
+export const overridableSettings: Settings = {
+  ...defaultSettings,
+  preVote: true,
+  checkQuorum: true,
+};
+
 /** @throws TypeError if a plan override has an unknown name or a value of the wrong type */
 function checkChanges(changes: PlanChanges, template: Plan): void {
   const { settings, faults } = changes;
   checkOptionalOptions<PlanChanges>('plan', changes, inferOptionKinds(template));
-  if (settings) checkOptionalOptions('settings', settings, inferOptionKinds(defaultSettings));
+  if (settings) checkOptionalOptions('settings', settings, inferOptionKinds(overridableSettings));
   if (faults) checkOptionalOptions('faults', faults, inferOptionKinds(template.faults));
 }

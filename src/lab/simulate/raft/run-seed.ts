@@ -20,7 +20,7 @@ export interface SeedResult extends Omit<SimulationResult, 'plan'> {
 
 export async function runSeed(
   { seed, changes, options }: SeedTask,
-  onEvent: OnEvent | null = null,
+  onEvent?: OnEvent,
 ): Promise<SeedResult> {
   const plan = drawPlan(seed, changes);
   const { plan: _plan, ...result } = await runPlan(plan, { ...options, onEvent });

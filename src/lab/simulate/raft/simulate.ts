@@ -11,22 +11,42 @@ import type { StateMachine } from '../../../machine/machine.ts';
 import type { Operation } from '../../../replica/index.ts';
 import { type Faults, noFaults } from './faults.ts';
 import { linKvSystem } from './lin-kv-system.ts';
-import { machineSystem } from './machine-system.ts';
+import { type EarlierOperation, machineSystem } from './machine-system.ts';
 import { drawPlan, type Plan, type PlanChanges } from './plan.ts';
 import { checkNumbers } from './plan-changes.ts';
 import { Simulation, type SimulationOptions, type SimulationResult } from './simulation.ts';
 
 /** The options of a run: its seed, its state machine, and what to check. */
-export interface SimulateOptions<Command, Query, Result, Snapshot> extends SimulationOptions {
+export interface SimulateOptions<
+  Command,
+  Query,
+  Result,
+  Snapshot,
+  Machine extends StateMachine<Command, Query, Result, Snapshot> = StateMachine<
+    Command,
+    Query,
+    Result,
+    Snapshot
+  >,
+> extends SimulationOptions {
   /** From 0 to 2 ** 32 - 1. The same seed, with the same other options, gives the same run. */
   readonly seed: number;
   /**
    * Creates a state machine in its initial state. Default: the key-value machine behind `bin/lin-kv`, driven by
    * Maelstrom's lin-kv workload.
    */
-  readonly machine?: () => StateMachine<Command, Query, Result, Snapshot>;
-  /** Returns a client's next operation. Required if `machine` is set. `random` returns numbers in [0, 1). */
-  readonly workload?: (random: () => number, client: number) => Operation<Command, Query>;
+  readonly machine?: () => Machine & StateMachine<Command, Query, Result, Snapshot>;
+  /**
+   * Returns a client's next operation. Required if `machine` is set. `random` returns numbers in [0, 1). `earlier` has
+   * this client's operations so far with their outcomes, oldest first.
+   */
+  readonly workload?: (
+    random: () => number,
+    client: number,
+    earlier: readonly EarlierOperation<Command, Query, Result>[],
+  ) => Operation<Command, Query>;
+  /** Checks each node's machine after each command and each restore. The run is invalid if it throws or returns false. */
+  readonly invariant?: (machine: Machine) => unknown;
   /**
    * Converts snapshots to bytes, like `formats.snapshot` of `startNode`. Not needed for bytes, or for values that JSON
    * can represent, except to check the format's `encodeParts`.
@@ -53,6 +73,7 @@ const optionKinds: OptionKinds<SimulateOptions<never, never, never, never>> = {
   seed: 'any',
   machine: 'function',
   workload: 'function',
+  invariant: 'function',
   snapshotFormat: 'object',
   machineVersion: 'number',
   faults: 'any',
@@ -66,29 +87,37 @@ const optionKinds: OptionKinds<SimulateOptions<never, never, never, never>> = {
  * @throws TypeError if an option is unknown, the seed or a plan parameter is invalid, or only one of `machine` and
  * `workload` is set
  */
-export async function simulate<Command, Query, Result, Snapshot>(
-  options: SimulateOptions<Command, Query, Result, Snapshot>,
-): Promise<SimulationResult> {
-  checkOptionTypes<SimulateOptions<Command, Query, Result, Snapshot>>(
-    'simulate',
-    options,
-    optionKinds,
-  );
-  const { machine, workload, snapshotFormat, machineVersion } = options;
+export async function simulate<
+  Command,
+  Query,
+  Result,
+  Snapshot,
+  Machine extends StateMachine<Command, Query, Result, Snapshot> = StateMachine<
+    Command,
+    Query,
+    Result,
+    Snapshot
+  >,
+>(options: SimulateOptions<Command, Query, Result, Snapshot, Machine>): Promise<SimulationResult> {
+  checkOptionTypes<typeof options>('simulate', options, optionKinds);
+  const { machine, workload, invariant, snapshotFormat, machineVersion } = options;
   if (machineVersion !== undefined && !(Number.isInteger(machineVersion) && machineVersion > 0)) {
     throw new TypeError(`machineVersion must be a positive integer: ${machineVersion}`);
   }
   const plan = planOf(options);
   if (machine === undefined && workload !== undefined)
     throw new TypeError('machine is required when workload is set');
+  if (machine === undefined && invariant !== undefined)
+    throw new TypeError('machine is required when invariant is set');
   if (machine === undefined) return await runPlan(plan, options);
   if (workload === undefined)
     throw new TypeError(
       'workload is required when machine is set: it generates the client requests',
     );
-  const system = machineSystem({
+  const system = machineSystem<Command, Query, Result, Snapshot>({
     createMachine: machine,
     nextOperation: workload,
+    invariant: invariant && ((created) => invariant(created as Machine)),
     snapshotFormat,
     machineVersion,
   });

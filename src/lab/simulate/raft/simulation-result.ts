@@ -7,7 +7,7 @@ import type { Net, Violation } from './violation.ts';
 /** What to report and to check during a run. */
 export interface SimulationOptions {
   /** Called for every event of the run. Without it, no events are created. */
-  readonly onEvent?: OnEvent | null;
+  readonly onEvent?: OnEvent | undefined;
   /** Whether each transition is checked against the specification. Default: true. */
   readonly hasSpecification?: boolean;
   /** Only violations found by these checks end the run. Default: all. */

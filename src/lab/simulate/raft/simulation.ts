@@ -31,7 +31,7 @@ import type { Clients, System } from './system.ts';
 import { TimeoutChecker } from './timeout-checker.ts';
 import { RunTrace } from './trace.ts';
 import { hashStep, TraceHash } from './trace-hash.ts';
-import { allDetectors, type Net, type Violation } from './violation.ts';
+import { allDetectors, invariantRule, type Net, type Violation } from './violation.ts';
 
 export type { SimulationCounts, SimulationOptions, SimulationResult };
 
@@ -79,13 +79,13 @@ export class Simulation<Command, Operation, Completion extends CompletionBase, B
   constructor(
     plan: Plan,
     system: System<Command, Operation, Completion, B>,
-    { onEvent = null, hasSpecification = true, nets = allDetectors }: SimulationOptions = {},
+    { onEvent, hasSpecification = true, nets = allDetectors }: SimulationOptions = {},
   ) {
     this.#plan = plan;
     this.#system = system;
     this.#detectors = nets;
     const names = nodesOf(plan);
-    this.#trace = onEvent === null ? null : new RunTrace(onEvent, this.#clock, names);
+    this.#trace = onEvent === undefined ? null : new RunTrace(onEvent, this.#clock, names);
     const broken =
       (net: Net): OnViolation =>
       (rule, node, detail) =>
@@ -160,7 +160,8 @@ export class Simulation<Command, Operation, Completion extends CompletionBase, B
         onApplied: (...applied) => this.#machines.record(...applied),
         onViolation: (_node, rule, detail) => {
           // A node that refuses to start on a corrupted disk behaves correctly.
-          if (!node.isLost) this.#reportViolation('node', rule, name, detail);
+          const net = rule === invariantRule ? 'machine' : 'node';
+          if (!node.isLost) this.#reportViolation(net, rule, name, detail);
         },
         onCrashed: () => {
           this.#crashes++;
@@ -367,17 +368,19 @@ export class Simulation<Command, Operation, Completion extends CompletionBase, B
     if (reason === writeFailure) return this.#clock.defer(() => node?.crash());
     // A node that refuses to run on a corrupted disk behaves correctly.
     if (node?.isLost) return;
-    const [firstLine = ''] = reason.split('\n');
-    this.#reportViolation('node', 'no node stops by itself', name, firstLine);
+    this.#reportViolation('node', 'no node stops by itself', name, reason);
   }
 
-  #reportViolation(net: Net, rule: string, node: string, detail: string): void {
+  #reportViolation(net: Net, rule: string, node: string, text: string): void {
     if (!this.#detectors.includes(net)) return;
+    // A stack has paths of this host, so it stays out of the detail and the trace, which a seed determines.
+    const [detail = '', frames] = text.split(/\n(?= +at )/);
     if (this.#violation === null) this.#trace?.broken(rule, node, detail);
     this.#violation ??= {
       net,
       rule,
       detail,
+      ...(frames !== undefined && { stack: text }),
       node: node === '' ? null : node,
       timeMs: this.#clock.now(),
     };

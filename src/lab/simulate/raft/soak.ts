@@ -13,6 +13,6 @@ export const soak = ({ changes, options = {}, ...seeds }: SoakOptions): Promise<
   runSeeds(seeds, {
     taskOf: (seed) => ({ seed, changes, options }),
     run: runSeed,
-    worker: new URL('./soak-worker.js', import.meta.url),
+    worker: new URL('./soak-worker.ts', import.meta.url),
     isFailure: ({ verdict }) => verdict === 'invalid',
   });

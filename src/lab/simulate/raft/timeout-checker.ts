@@ -24,17 +24,20 @@ export class TimeoutChecker {
   readonly #limitTicks: number;
   /**
    * The longest time that a leader may remain leader without hearing from a quorum. It probes a peer after
-   * `quietTicks` of silence, and then waits for two election timeouts.
+   * `quietTicks` of silence, and then waits for two election timeouts. Without check-quorum, there is no limit.
    */
   readonly #silenceTicks: number;
   readonly #onBroken: OnViolation;
   readonly #observations = new Map<string, Observation>();
 
   /** Derives the time limits from the Raft settings. No election timer may exceed the maximum election timeout. */
-  constructor({ electionTimeoutTicks, quietTicks }: Settings, onBroken: OnViolation) {
+  constructor(settings: Settings, onBroken: OnViolation) {
+    const { electionTimeoutTicks, quietTicks, checkQuorum = true } = settings;
     const { min, max } = electionTimeoutTicks;
     this.#limitTicks = max + 1;
-    this.#silenceTicks = this.#limitTicks + Math.ceil((quietTicks * max) / (2 * min));
+    this.#silenceTicks = checkQuorum
+      ? this.#limitTicks + Math.ceil((quietTicks * max) / (2 * min))
+      : Number.POSITIVE_INFINITY;
     this.#onBroken = onBroken;
   }
 

@@ -1,6 +1,6 @@
 /** Turns a run into trace events, in the format of src/observe/trace. */
 
-import { BundledBodies } from '../../../maelstrom/transport/peer-packets.ts';
+import type { Body } from '../../../maelstrom/message.ts';
 import { coreStartOf } from '../../../observe/trace/core-start.ts';
 import {
   type FaultTraceEvent,
@@ -16,6 +16,7 @@ import type { Beginning, Clock } from '../../../replica/index.ts';
 import type { AnyBody, Envelope, NetworkEvent } from '../../model/network/maelstrom-network.ts';
 import { ClientTrace } from '../../model/workload/client-trace.ts';
 import type { CompletionBase } from '../../model/workload/workload.ts';
+import { withDecodedParts } from './bundles.ts';
 import type { FaultEvent } from './fault-injector.ts';
 import { nodesOf, type Plan } from './plan.ts';
 import { describePlan } from './plan-changes.ts';
@@ -76,9 +77,7 @@ export class RunTrace {
   message(kind: NetworkEvent, { id, message }: Envelope<AnyBody>): void {
     if (kind !== 'send') return this.emit({ kind, id });
     const { src, dest, body } = message;
-    const parts: unknown = 'parts' in body ? body.parts : undefined;
-    const plain = parts instanceof BundledBodies ? { ...body, parts: parts.bodies } : { ...body };
-    this.emit({ kind, id, from: src, to: dest, body: plain });
+    this.emit({ kind, id, from: src, to: dest, body: withDecodedParts(body as Body) });
   }
 
   clients<Operation, Completion extends CompletionBase>(

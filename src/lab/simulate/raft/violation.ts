@@ -8,7 +8,7 @@ export type Net =
   | 'specification'
   /** No order of the operations is consistent with the results that the clients received. */
   | 'linearizability'
-  /** State machines differ after the same commands. */
+  /** State machines differ after the same commands, or break their invariant. */
   | 'machine'
   /** A node halted unexpectedly, for example because its state machine threw, or it sent an invalid message. */
   | 'node'
@@ -24,6 +24,9 @@ export const allDetectors: readonly Net[] = [
   'liveness',
 ];
 
+/** The rule that a user's `invariant` checks. */
+export const invariantRule = 'the invariant of the state machine holds';
+
 /** The first violation of a run, which ends it. */
 export interface Violation {
   /** The checker that detected the violation. */
@@ -32,6 +35,8 @@ export interface Violation {
   readonly rule: string;
   /** The nodes and values involved. */
   readonly detail: string;
+  /** If an exception is the cause: its stack, with one frame on each line. */
+  readonly stack?: string;
   /** The node that broke the rule, if there is a single one. */
   readonly node: string | null;
   /** The virtual time of the violation. */

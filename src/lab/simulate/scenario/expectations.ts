@@ -57,6 +57,10 @@ const otherProperties: { readonly [name: string]: NodeProperty } = {
   first: (node) => `${node.status.firstIndex}`,
   handsOverTo: (node) => node.status.transferTarget ?? 'nobody',
   electionTicks: (node) => `${node.status.electionTicks}`,
+  votes(node) {
+    const { role } = node.raft.save();
+    return ('granted' in role && role.granted.toSorted().join(' ')) || 'none';
+  },
 };
 
 const nodeProperties: { readonly [name: string]: NodeProperty } = {

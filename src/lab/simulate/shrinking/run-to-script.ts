@@ -111,6 +111,8 @@ class RunConverter {
         return this.#start(this.#node(event.node), event.state);
       case 'step': {
         const node = this.#node(event.node);
+        // A drain without effects leaves no event of its own.
+        if (event.afterIdle && node.sinceMs !== null) this.#write(node, 'each');
         this.#addInput(node, { input: event.input, timeMs, at });
         node.state = event.state;
         node.stateMs = timeMs;
@@ -158,7 +160,6 @@ class RunConverter {
 
   #addInput(node: NodeState, pendingInput: PendingInput): void {
     if (!this.#needsScriptLine(node, pendingInput.input)) return;
-    if (this.#isDrainedBy(node, pendingInput.timeMs)) this.#write(node, 'each');
     // Compare states only once time has advanced, because executing effects may give the core further inputs in the
     // same instant.
     if (node.sinceMs === null && pendingInput.timeMs > node.stateMs) this.#compare(node);
@@ -173,10 +174,7 @@ class RunConverter {
     this.#write(node, isAlone ? 'each' : 'later');
   }
 
-  /**
-   * Whether the effects of the node's pending inputs were drained by `nowMs`. This is inferred from the time, because a
-   * drain without effects leaves no trace event.
-   */
+  /** Whether the effects of the node's pending inputs were drained by `nowMs`, if no further input shows it. */
   #isDrainedBy({ sinceMs }: NodeState, nowMs: number): boolean {
     return sinceMs !== null && nowMs > sinceMs + this.#plan.faults.deferMs + 1e-6;
   }
@@ -276,12 +274,13 @@ class RunConverter {
       node.isBatching = true;
     }
     for (const [position, { input, at }] of open.entries()) {
-      if (input.kind === 'tick') {
+      const isPlainTick = input.kind === 'tick' && !input.lateTicks;
+      if (isPlainTick) {
         node.ticks++;
         if (drainMode !== 'together' || position < open.length - 1) continue;
       }
       this.#writeTicks(node);
-      if (input.kind === 'tick') continue;
+      if (isPlainTick) continue;
       writer.writeInput(node.name, input, this.#deliveredAgain.has(at));
     }
     if (!node.isBatching || drainMode === 'later') return;

@@ -67,7 +67,7 @@ export class ScriptWriter {
   writeInput(node: string, input: Input<unknown>, isDeliveredAgain: boolean): void {
     switch (input.kind) {
       case 'tick':
-        return this.write(`tick ${node}`);
+        return this.write(`late ${node} ${input.lateTicks ?? 0}`);
       case 'receive':
         return this.#writeDelivery(input.message, isDeliveredAgain);
       case 'propose': {
@@ -135,8 +135,7 @@ export class ScriptWriter {
   }
 
   #keyOf(message: Message<Command>): string {
-    const known = this.#messageKeys.get(message) ?? messageKey(message);
-    this.#messageKeys.set(message, known);
+    const known = this.#messageKeys.getOrInsertComputed(message, () => messageKey(message));
     return known;
   }
 }

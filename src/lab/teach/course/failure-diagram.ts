@@ -3,6 +3,8 @@
  * and for a cluster run an interactive replay.
  */
 
+import { pathToFileURL } from 'node:url';
+import { packageFile } from '../../../common/package-file.ts';
 import { momentSection, momentStyle } from '../../../observe/pages/cluster/section.ts';
 import { renderGuide } from '../../../observe/pages/guide.ts';
 import { escapeHtml } from '../../../observe/pages/html.ts';
@@ -17,6 +19,7 @@ const style = `${diagramStyle}${momentStyle}
 body { max-width: 1500px; }
 .facts { columns: 28rem 2; gap: 2rem; margin-bottom: .5rem; line-height: 1.35; }
 .fact { grid-template-columns: 4.8rem minmax(0, 1fr); white-space: pre-wrap; margin: 0; padding-block: .08rem; }
+.fact > .text { color: inherit; }
 .facts > * { break-inside: avoid; }
 #plot { max-width: max(30rem, var(--steps) * 11rem); }
 .zoom { flex-wrap: nowrap; align-items: baseline; min-height: 2.8rem; }
@@ -35,11 +38,13 @@ export function failureDiagram(stage: Stage, failure: Failure): string {
   const { situation, violation, replay } = failure;
   const { rule, expected, actual } = violation;
   const title = `Stage ${stage.number}: ${stage.title}`;
+  const taskUrl = pathToFileURL(packageFile(`docs/learn/course/${stage.page}`)).href;
   const { plot, overview, zoomButtons, roleKeys } = diagramParts;
   const body = `<h1>${escapeHtml(title)}</h1>
 <div class="facts">
-${renderFact('Rule', rule.text)}${renderFact('Situation', situation)}
-<div>${renderFact('Expected', expected)}${renderFact('Actual', actual)}</div>${renderFact('Impact', rule.harm)}
+${renderFact('Rule', withCode(rule.text))}${renderFact('Situation', withCode(situation))}
+<div>${renderFact('Expected', withCode(expected))}${renderFact('Actual', escapeHtml(actual))}</div>${renderFact('Impact', withCode(rule.harm))}
+${renderFact('Task', `<a href="${escapeHtml(taskUrl)}">${escapeHtml(stage.page)}</a>`)}
 </div>
 <div class="pictures" style="--steps: ${failure.trace.length}">
 ${plot}
@@ -59,12 +64,15 @@ ${replay ? `<div id="cluster"><h2>The cluster at the failure</h2>${momentSection
     diagram: diagramOf(failure),
     replay: replay ? { ...replay, guide: renderGuide() } : null,
   };
-  const script = new URL('../../show/pages/browser/failure.js', import.meta.url);
-  return renderPage({ title, style, body, script, data });
+  return renderPage({ title, style, body, script: 'failure', data });
 }
 
-function renderFact(name: string, text: string): string {
-  return `<p class="fact"><span>${name}</span>${escapeHtml(text)}</p>`;
+/** Escapes a text of the grader, and renders its backticks as code. */
+const withCode = (text: string): string =>
+  escapeHtml(text).replace(/`([^`]+)`/g, '<code>$1</code>');
+
+function renderFact(name: string, html: string): string {
+  return `<p class="fact"><span>${name}</span><span class="text">${html}</span></p>`;
 }
 
 function renderSteps({ trace, violation }: Failure): string {

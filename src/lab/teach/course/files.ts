@@ -1,13 +1,9 @@
 /** Locates the course's files, in either a Git checkout or the installed package. */
 
 import { basename, delimiter, dirname, relative, sep } from 'node:path';
-import { fileURLToPath } from 'node:url';
 import { isWindows } from '../../../common/is-windows.ts';
+import { packageFile } from '../../../common/package-file.ts';
 import { shellQuote } from '../../../common/shell-quote.ts';
-
-const root = new URL('../../../../../', import.meta.url);
-
-export const packageFile = (path: string): string => fileURLToPath(new URL(path, root));
 
 function displayPath(path: string): string {
   const relativePath = relative('.', path);

@@ -1,13 +1,12 @@
 /** Resolves the PROGRAM argument to a command, compiling the program if necessary. */
 
 import { existsSync, readdirSync, readFileSync, statSync } from 'node:fs';
-import { createRequire } from 'node:module';
 import { basename, dirname, extname, join, resolve } from 'node:path';
 import { isWindows } from '../../../common/is-windows.ts';
 import { shellQuote } from '../../../common/shell-quote.ts';
 import { diagnoseExecutable } from '../../run/harness/diagnose-executable.ts';
 import type { Command } from '../../run/process/subprocess.ts';
-import { packageFile, pagePath } from './files.ts';
+import { pagePath } from './files.ts';
 import {
   commandOf,
   executableAt,
@@ -31,10 +30,7 @@ interface BinInfo {
   readonly setupInstructions: string | null;
 }
 
-/**
- * The entry-point file names to look for in a directory, in order of preference. `.ts` precedes `.mjs`, which may be
- * its build output.
- */
+/** The entry-point file names to look for in a directory, in order of preference. */
 const mainFiles = (): string[] =>
   ['node', 'main', 'raft'].flatMap((name) =>
     [
@@ -77,7 +73,11 @@ export function launchOf(argv: readonly string[], scratch: string): Launch {
   if (existsSync(first) && (inPath === null || args.length === 0)) {
     const launch = launchFile(statSync(first).isDirectory() ? mainFileOf(first) : first, scratch);
     if (args.length === 0) return { ...launch, ...commandOf(launch.file, launch.args) };
-    return { ...commandOf(launch.file, [...launch.args, ...args]), ...viaWrapperScript() };
+    return {
+      ...launch,
+      ...commandOf(launch.file, [...launch.args, ...args]),
+      ...viaWrapperScript(),
+    };
   }
   if (inPath !== null) return { ...commandOf(inPath, args), ...viaWrapperScript() };
   const [head = ''] = first.split(/\s/);
@@ -104,7 +104,6 @@ function launchFile(path: string, scratch: string): Launch {
   const file = resolve(path);
   const extension = extname(path).toLowerCase();
   if (extension === '.go') return compileGo(path, scratch);
-  if (extension === '.ts' || extension === '.mts') return compileTypeScript(path, scratch);
   if (extension === '.jar') {
     return { file: toolFor(path, 'java'), args: ['-jar', file], ...viaWrapperScript() };
   }
@@ -113,7 +112,11 @@ function launchFile(path: string, scratch: string): Launch {
     bin: shellQuote(path),
     setupInstructions: startError && `These commands cannot start your program yet: ${startError}`,
   };
-  if (/^\.[cm]?js$/.test(extension)) return { file: process.execPath, args: [file], ...binInfo };
+  if (/^\.[cm]?[jt]s$/.test(extension)) {
+    // A check starts hundreds of processes. With the cache, only the first one strips the types.
+    const env = { ...process.env, NODE_COMPILE_CACHE: join(scratch, 'compile-cache') };
+    return { file: process.execPath, args: [file], env, ...binInfo };
+  }
   // Respect a custom shebang line, which may point to a virtual environment.
   if (extension === '.py' && (startError !== null || hasDefaultPythonShebang(path))) {
     return { file: pythonFor(path), args: [file], ...binInfo };
@@ -139,38 +142,4 @@ function compileGo(path: string, scratch: string): Launch {
   const build = `go build -C ${shellQuote(directory)} -o node ${sources.map(shellQuote).join(' ')}`;
   const bin = shellQuote(`${directory}/node`);
   return { file, args: [], bin, setupInstructions: `First compile it: ${build}` };
-}
-
-function compileTypeScript(path: string, scratch: string): Launch {
-  const directory = shellQuote(dirname(path));
-  const binInfo: BinInfo = {
-    bin: shellQuote(join(dirname(path), `${basename(path, extname(path))}.mjs`)),
-    setupInstructions: existsSync(join(dirname(path), 'package.json'))
-      ? `First compile it: (cd ${directory} && npm install && npm run build)`
-      : 'First compile it to a single executable file. For an example, see package.json in the skeleton.',
-  };
-  const esbuild = esbuildFor(path);
-  // Node.js runs TypeScript itself, except for syntax such as enums, and imports without an extension.
-  if (esbuild === null) return { file: process.execPath, args: [resolve(path)], ...binInfo };
-  const output = join(scratch, 'node.mjs');
-  const flags = ['--bundle', '--platform=node', '--format=esm', '--sourcemap', '--log-level=error'];
-  const args = [resolve(path), ...flags, `--outfile=${output}`];
-  // On Windows, bin/esbuild is always a Node.js script. Elsewhere, npm may have replaced it with the native binary.
-  const tool = isWindows()
-    ? { file: process.execPath, args: [esbuild, ...args] }
-    : { file: esbuild, args };
-  runTool(tool, '.', `${path} does not compile`);
-  return { file: process.execPath, args: ['--enable-source-maps', output], ...binInfo };
-}
-
-/** Finds esbuild in the student's project, or else in raftwright's own dependencies. */
-function esbuildFor(path: string): string | null {
-  for (const from of [resolve(path), packageFile('package.json')]) {
-    try {
-      return createRequire(from).resolve('esbuild/bin/esbuild');
-    } catch {
-      // esbuild was not found from this location, so try the next one.
-    }
-  }
-  return null;
 }

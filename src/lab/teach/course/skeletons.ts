@@ -2,7 +2,7 @@
 
 import { chmodSync, constants, copyFileSync, lstatSync, mkdirSync } from 'node:fs';
 import { join } from 'node:path';
-import { packageFile } from './files.ts';
+import { packageFile } from '../../../common/package-file.ts';
 
 export interface Skeleton {
   /** The skeleton's directory in course/skeletons. */
@@ -67,7 +67,7 @@ export function copySkeleton(skeleton: Skeleton, directory: string): readonly st
       constants.COPYFILE_EXCL,
     );
     // The installed files may be read-only, and may have lost their modes.
-    chmodSync(path, /^node\.(py|mjs)$/.test(name) ? 0o755 : 0o644);
+    chmodSync(path, /^node\.(py|mjs|ts)$/.test(name) ? 0o755 : 0o644);
   }
   return [];
 }

@@ -80,6 +80,8 @@ main { display: grid; grid-template-columns: minmax(0, 1fr) 25rem; gap: 1.1rem; 
 .logs { flex: 0 1 auto; min-height: 6rem; max-height: 46%; overflow-y: auto; }
 .tools { font-size: .9rem; } .gap { flex: 1; }
 .log-table { --entry-width: 3.5rem; --entry-height: 2rem; width: max-content; font-size: 13px; }
+#logs { background: none; }
+.log-node { position: sticky; left: 0; z-index: 1; background: var(--paper); }
 .cell[data-index] { cursor: help; }
 .key { font-size: .85rem; margin-top: .5rem; } .key summary { color: var(--soft); cursor: pointer; }
 .key .legend { display: grid; grid-template-columns: repeat(auto-fit, minmax(17rem, 1fr)); margin: .4rem 0; }
@@ -161,6 +163,7 @@ dialog input[type="search"] { width: 100%; }
   #card { max-height: 78%; } .side { min-height: 6rem; flex-basis: 6rem; }
   #card h2 { font-size: 1.1rem; } .story p { font-size: 1rem; } .ending { font-size: .9rem; line-height: 1.35; }
   .ending .buttons { flex-wrap: nowrap; } .ending .buttons :last-child { flex: none; }
+  .words:has(#script[hidden]) #card { max-height: 42%; }
   /* The summary of the last step takes the space of the trace. */
   .words:has(.ending):has(#script:not([hidden])) {
     #card { max-height: none; } .side { min-height: 2.2rem; flex-basis: 2.2rem; overflow: hidden; } }

@@ -20,7 +20,7 @@ export function renderTheatre(scenarios: readonly TheatreScenario[]): string {
     title: 'Raft theatre',
     body,
     style: theatreStyle,
-    script: new URL('../theatre/main.js', import.meta.url),
+    script: 'theatre',
     data: scenarios,
   });
 }

@@ -67,11 +67,9 @@ function currentNarration(
   { scenario, hasDeviated }: CardState,
 ): readonly string[] {
   const { step, lines } = session;
-  if (session.isAtEnd && !hasDeviated) {
-    const epilogue = epilogueOf(lines);
-    if (epilogue.length > 0) return epilogue;
-  }
-  if (step?.narration.length) return step.narration;
+  const epilogue = session.isAtEnd && !hasDeviated ? epilogueOf(lines) : [];
+  const narration = [...(step?.narration ?? []), ...epilogue];
+  if (narration.length > 0) return narration;
   if (scenario !== null) return [`This step: ${commandsOf(session, step).join(' · ')}`];
   return [
     'Let time pass until a node starts an election, deliver messages one by one or all at once, ' +

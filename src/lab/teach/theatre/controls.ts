@@ -29,6 +29,7 @@ export interface ControlsContext {
 
 interface ControlState {
   readonly notice: string;
+  readonly canGoBack: boolean;
   readonly isCutting: boolean;
   /** Whether a predefined scenario is loaded and the user has not deviated from it. */
   readonly isScripted: boolean;
@@ -91,7 +92,7 @@ export class Controls {
     }
   }
 
-  render({ notice, isCutting, isScripted }: ControlState): void {
+  render({ notice, canGoBack, isCutting, isScripted }: ControlState): void {
     const { session, viewModel, isPlaying } = this.#theatre;
     const { cursor, steps } = session;
     const last = steps.length;
@@ -103,7 +104,7 @@ export class Controls {
       element<HTMLButtonElement>(`#do-${id}`).disabled = isDisabled;
     };
     disable('start', cursor <= 1);
-    disable('back', cursor <= 1);
+    disable('back', !canGoBack);
     disable('next', session.isAtEnd);
     disable('deliver', viewModel.messages.length === 0);
     disable('settle', !viewModel.messages.some(({ isHeld }) => !isHeld));

@@ -63,12 +63,16 @@ export function button(
   return element;
 }
 
-/** Replaces the content of an element. The focus stays on the element with the same `data-key`. */
+/** Replaces the content of an element. The focus, and what the user has typed, stay with the same `data-key`. */
 export function replace(element: Element, ...children: readonly Child[]): void {
   const focused = document.activeElement;
   const key = element.contains(focused) ? focused?.getAttribute('data-key') : null;
   element.replaceChildren();
   append(element, children);
   if (!key) return;
-  element.querySelector<HTMLElement | SVGElement>(`[data-key="${CSS.escape(key)}"]`)?.focus();
+  const next = element.querySelector<HTMLElement | SVGElement>(`[data-key="${CSS.escape(key)}"]`);
+  next?.focus();
+  if (!(focused instanceof HTMLInputElement && next instanceof HTMLInputElement)) return;
+  if (focused.value !== focused.defaultValue) next.value = focused.value;
+  next.setSelectionRange(focused.selectionStart, focused.selectionEnd);
 }

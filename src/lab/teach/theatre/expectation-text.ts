@@ -6,6 +6,8 @@ const aboutNodes: readonly (readonly [RegExp, string])[] = [
   [/^preCandidate$/, 'pre-candidate'],
   [/^term (\d+)$/, 'in term $1'],
   [/^vote (\S+)$/, 'voted for $1'],
+  [/^votes (.+)$/, 'has the votes of $1'],
+  [/^pending (\d+)$/, '$1 writes pending'],
   [/^follows (\S+)$/, 'following $1'],
   [/^log empty$/, 'the log is empty'],
   [/^log (.+)$/, 'the log has entries of the terms $1'],
@@ -31,6 +33,7 @@ const aboutCluster: readonly (readonly [RegExp, string])[] = [
   [/^request (\S+) refused (\S+)$/, 'the request $1 was refused ($2)'],
   [/^no message ?(.*)$/, 'no such message is in flight: $1'],
   [/^message (.+)$/, 'in flight: $1'],
+  [/^count 0$/, 'no message was sent'],
   [/^count (\d+) (.+)$/, 'sent $1 times: $2'],
 ];
 

@@ -26,6 +26,7 @@ export function renderLogs(root: HTMLElement, { nodes }: ViewModel, selected: st
   const table = html('div');
   draw(table, [logsShape(logs, columns)]);
   replace(root, table);
+  root.scrollLeft = root.scrollWidth; // the newest entries
 }
 
 function logOf(

@@ -37,9 +37,9 @@ export function renderNodePanel(
     root,
     choice,
     html('h3', {}, `${node.id}: ${roleNames[node.role]} in term ${node.term}`),
-    html('p', { class: 'account' }, node.explanation.join('\n')),
     node.role === 'down' ? downActions(node, act) : runningActions(node, viewModel, act),
     linkActions(node, viewModel, act),
+    html('p', { class: 'account' }, node.explanation.join('\n')),
     stateTable(node),
   );
 }
@@ -114,6 +114,7 @@ function clientForms(node: NodeViewModel, viewModel: ViewModel, act: Act): Child
     event.preventDefault();
     // Replace whitespace and `=`, which are syntax in the scenario language, to make the input a single token.
     const word = command.value.trim().replaceAll(/[\s=]+/g, '-');
+    command.value = command.defaultValue;
     if (word !== '') act(`propose ${id} ${unusedRequestName(viewModel, word)}`);
   });
   const read = (how: string) => act(`read ${id} ${unusedRequestName(viewModel, 'r')}${how}`);

@@ -12,7 +12,7 @@ import type { ScenarioViolation } from '../../simulate/scenario/checker.ts';
 import type { Event } from '../../simulate/scenario/events.ts';
 import { ScenarioRun } from '../../simulate/scenario/run.ts';
 import { parseLine, parseScript, type ScriptLine } from '../../simulate/scenario/script.ts';
-import { ensure, ScriptError } from '../../simulate/scenario/script-error.ts';
+import { ensure } from '../../simulate/scenario/script-error.ts';
 import { type PlayStep, stepsOf } from './steps.ts';
 import { emptyViewModel, type ViewModel, viewModelOf } from './view-model.ts';
 
@@ -287,8 +287,7 @@ export class Session {
   }
 }
 
-function reasonOf(error: unknown): string {
-  if (error instanceof ScriptError) return error.message;
+export function reasonOf(error: unknown): string {
   return error instanceof Error ? error.message : String(error);
 }
 

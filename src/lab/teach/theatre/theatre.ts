@@ -16,11 +16,14 @@ import { renderMessageList } from './message-list.ts';
 import { renderNodePanel } from './node-panel.ts';
 import { type Pace, Player } from './player.ts';
 import { renderScript } from './script-view.ts';
-import { Session } from './session.ts';
+import { reasonOf, Session } from './session.ts';
 import { type FragmentTarget, formatFragment, parseFragment } from './url-fragment.ts';
 import { emptyViewModel, type ViewModel } from './view-model.ts';
 
 const freePlayScript = 'cluster n1 n2 n3 n4 n5';
+
+/** The state of an entry in the browser's history that follows another one of this page. */
+const hasEarlierState = 'hasEarlierState';
 
 export class Theatre implements ControlsContext, ClickContext {
   readonly #catalog: Catalog;
@@ -71,33 +74,50 @@ export class Theatre implements ControlsContext, ClickContext {
   /** Opens the scenario or script that a URL fragment specifies. Defaults to the first guided scenario. */
   openFragment(fragment: string): void {
     const target = parseFragment(fragment);
-    if (target?.kind === 'script') this.openScript(target.text, target.step);
-    else this.open(target?.path ?? guides[0]?.path ?? '', target?.step ?? null);
+    if (target?.kind === 'script') this.#openScript(target.text, target.step);
+    else this.#openScenario(target?.path ?? guides[0]?.path ?? '', target?.step ?? null);
   }
 
+  /** Opens a scenario that the reader has chosen. Back returns to the current state. */
   open(path: string, step: number | null = null): void {
+    history.pushState(hasEarlierState, '');
+    this.#openScenario(path, step);
+  }
+
+  #openScenario(path: string, step: number | null): void {
     const scenario = this.#catalog.info(path);
     if (scenario === null) {
-      this.openScript(freePlayScript, null);
+      this.#openScript(freePlayScript, null);
       this.#showNotice(`scenario ${path} not found`);
       return;
     }
     this.#begin(new Session(scenario.text), scenario, step ?? 1);
   }
 
-  /** Loads a script and plays it up to `step`, or to the end if `step` is null. Returns an error message, or null. */
-  openScript(text: string, step: number | null): string | null {
-    let session: Session;
+  /** Opens a link's script, and plays it up to `step`, or to the end if `step` is null. */
+  #openScript(text: string, step: number | null): void {
     try {
-      session = new Session(text);
+      const session = new Session(text);
+      this.#begin(session, null, step ?? session.steps.length);
     } catch (error) {
       if (this.#session.cursor === 0) this.#begin(this.#session, null, 1);
-      this.#showNotice(error instanceof Error ? error.message : String(error));
-      return this.#notice;
+      this.#showNotice(reasonOf(error));
     }
-    this.#begin(session, null, step ?? session.steps.length);
-    const { failure } = session;
-    return failure === null ? null : `Line ${failure.line}, "${failure.text}": ${failure.reason}`;
+  }
+
+  /** Plays a script that the reader has entered. If it has an error, returns that, and changes nothing. */
+  #playScript(text: string): string | null {
+    try {
+      const session = new Session(text);
+      session.moveTo(session.steps.length);
+      const { failure } = session;
+      if (failure !== null) return `Line ${failure.line}, "${failure.text}": ${failure.reason}`;
+      history.pushState(hasEarlierState, '');
+      this.#begin(session, null, session.cursor);
+      return null;
+    } catch (error) {
+      return reasonOf(error);
+    }
   }
 
   #begin(session: Session, scenario: ScenarioInfo | null, step: number): void {
@@ -121,7 +141,8 @@ export class Theatre implements ControlsContext, ClickContext {
   }
 
   back(): void {
-    this.moveTo(this.#session.cursor - 1);
+    if (this.#session.cursor <= 1 && history.state === hasEarlierState) history.back();
+    else this.moveTo(this.#session.cursor - 1);
   }
 
   moveTo(step: number): void {
@@ -179,7 +200,7 @@ export class Theatre implements ControlsContext, ClickContext {
 
   showScript(): void {
     const link = `${location.href.replace(/#.*$/, '')}${formatFragment(this.#target)}`;
-    showScript(this.#dialog, this.#session.text, link, (script) => this.openScript(script, null));
+    showScript(this.#dialog, this.#session.text, link, (script) => this.#playScript(script));
   }
 
   showSplit(): void {
@@ -187,7 +208,7 @@ export class Theatre implements ControlsContext, ClickContext {
   }
 
   showNewCluster(): void {
-    showNewCluster(this.#dialog, (line) => this.openScript(line, null));
+    showNewCluster(this.#dialog, (line) => this.#playScript(line));
   }
 
   /** What a link needs in order to show the current step. */
@@ -206,7 +227,7 @@ export class Theatre implements ControlsContext, ClickContext {
     const base = location.href.replace(/#.*$/, '');
     if (location.href === base + fragment) return;
     try {
-      history.replaceState(null, '', base + fragment);
+      history.replaceState(history.state, '', base + fragment);
     } catch {
       // Some browsers reject replaceState for file: URLs. Leave the URL unchanged in that case.
     }
@@ -245,6 +266,7 @@ export class Theatre implements ControlsContext, ClickContext {
   }
 
   async #move(step: number): Promise<void> {
+    this.#renderPicture(); // completes the previous step
     const before = this.#session.cursor;
     this.#session.moveTo(step);
     if (this.#session.cursor === before + 1) await this.#animateStep();
@@ -252,6 +274,7 @@ export class Theatre implements ControlsContext, ClickContext {
   }
 
   async #act(action: () => void): Promise<void> {
+    this.#renderPicture(); // completes the previous step
     const { cursor } = this.#session;
     this.#notice = '';
     action();
@@ -264,11 +287,9 @@ export class Theatre implements ControlsContext, ClickContext {
   async #animateStep(): Promise<void> {
     const { frame } = this.#session;
     this.#view.scrollIntoView();
-    this.#animator.stop();
-    this.#view.render(this.#shown, this.#selected);
-    this.#renderTextPanels();
+    this.#renderPanels();
     const isOver = await this.#animator.play(this.#shown, frame, this.pace.waveMs);
-    if (isOver) this.#render();
+    if (isOver) this.#renderPicture();
   }
 
   goBack(): void {
@@ -277,24 +298,29 @@ export class Theatre implements ControlsContext, ClickContext {
   }
 
   #render(): void {
+    this.#renderPicture();
+    this.#renderPanels();
+  }
+
+  #renderPicture(): void {
     this.#animator.stop();
     this.#shown = this.viewModel;
     this.#view.render(this.#shown, this.#selected);
     renderLogs(element('#logs'), this.#shown, this.#selected);
     renderRequests(element('#requests'), this.#shown);
     renderMembers(element('#members'), this.#shown);
-    renderMessageList(element('#messages'), this.#shown, (...lines) => this.act(...lines));
+  }
+
+  /** The panels never lag behind the session, because their buttons act on it. */
+  #renderPanels(): void {
+    renderMessageList(element('#messages'), this.viewModel, (...lines) => this.act(...lines));
     renderNodePanel(
       element('#node'),
-      this.#shown,
+      this.viewModel,
       this.#selected,
       (id) => this.select(id),
       (...lines) => this.act(...lines),
     );
-    this.#renderTextPanels();
-  }
-
-  #renderTextPanels(): void {
     const state: CardState = {
       scenario: this.#scenario,
       hasDeviated: this.#deviatedAt !== null,
@@ -318,6 +344,7 @@ export class Theatre implements ControlsContext, ClickContext {
   #renderControls(): void {
     this.#controls.render({
       notice: this.#notice,
+      canGoBack: this.#session.cursor > 1 || history.state === hasEarlierState,
       isCutting: this.#cutTool.isSelected,
       isScripted: this.#scenario !== null && this.#deviatedAt === null,
     });

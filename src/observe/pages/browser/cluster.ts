@@ -26,6 +26,12 @@ const pollOffsetMs = 100;
 /** A page in a hidden tab polls less often. */
 const hiddenPauseMs = 5000;
 
+/** Caps the wait after a slow redraw. On a busy host, a redraw is slow because it waits for the CPU. */
+const maxPauseMs = 1000;
+
+/** The page says how old its data is once that is longer than between two polls. */
+const staleMs = maxPauseMs + 2 * sampleIntervalMs;
+
 interface PageState extends InferredTimeline {
   readonly history: ClusterHistory;
   readonly range: Span;
@@ -38,6 +44,9 @@ let pageState: PageState | null = null;
 /** The time at which the user has frozen the display; null while the page follows the live run. */
 let frozenAtMs: number | null = null;
 let guideUrl = 'guide.html';
+/** When the latest response arrived, on the page's clock. */
+let respondedMs = 0;
+let hasResponded = false;
 
 /** Caches the Raft guide in the browser, so that links to the guide still work after the node has exited. */
 async function cacheGuide(): Promise<void> {
@@ -48,14 +57,17 @@ async function cacheGuide(): Promise<void> {
 async function watch(): Promise<never> {
   for (;;) {
     const { zeroMs } = feed;
-    const hasResponded = await feed.refresh();
+    hasResponded = await feed.refresh();
     const { head } = feed;
     const startMs = performance.now();
+    if (hasResponded) respondedMs = startMs;
     if (feed.zeroMs !== zeroMs) frozenAtMs = null; // another run has begun
     if (head !== null && hasResponded) update(head);
-    showUnreachableBanner(hasResponded);
+    showAge();
     // The browser competes with the nodes for CPU, so wait longer after a slow redraw. Large clusters redraw slowly.
-    const pauseMs = document.hidden ? hiddenPauseMs : 4 * (performance.now() - startMs);
+    const pauseMs = document.hidden
+      ? hiddenPauseMs
+      : Math.min(maxPauseMs, 4 * (performance.now() - startMs));
     const dueMs = sampleIntervalMs - ((Date.now() + pauseMs - pollOffsetMs) % sampleIntervalMs);
     await new Promise((resolve) => setTimeout(resolve, pauseMs + dueMs));
   }
@@ -67,7 +79,7 @@ function update(head: ClusterResponseHeader): void {
   const fromMs = Math.max(firstMs, head.nowMs - retentionMs) - zeroMs;
   const range = { fromMs, toMs: Math.max(fromMs + 1, head.nowMs - zeroMs) };
   const history = withRelaying(clusterHistory(samples, zeroMs, range));
-  pageState = { history, range, ...inferTimeline(history, samples, head, zeroMs) };
+  pageState = { history, range, ...inferTimeline(history, samples, head, zeroMs, feed.pausedAt) };
   element('main').hidden = false;
   showPages(history.nodes);
   showReplyCounts();
@@ -141,13 +153,15 @@ function showReplyCounts(): void {
   draw(element('#answers'), tiles);
 }
 
-function showUnreachableBanner(hasResponded: boolean): void {
+function showAge(): void {
+  if (feed.head === null) return;
   const silence = element('#silence');
-  silence.hidden = hasResponded;
-  if (hasResponded || feed.head === null) return;
-  const text =
-    `No node has answered since ${formatTime(feed.head.nowMs)}. Below is the last known state. ` +
-    'If the run has ended, “raftwright report store/latest” shows the whole run.';
+  const ageMs = performance.now() - respondedMs;
+  silence.hidden = hasResponded && ageMs < staleMs;
+  const text = hasResponded
+    ? `The state below is ${Math.round(ageMs / 1000)} s old, because the host is busy or a node does not answer.`
+    : `No node has answered since ${formatTime(feed.head.nowMs)}. Below is the last known state. ` +
+      'If the run has ended, “raftwright report store/latest” shows the whole run.';
   if (silence.textContent !== text) silence.textContent = text;
 }
 
@@ -159,4 +173,5 @@ matchMedia('(prefers-color-scheme: dark)').addEventListener('change', show);
 showTips(tip, '#time');
 
 cacheGuide().catch(() => {}); // if caching fails, links load the guide from the node
+setInterval(showAge, sampleIntervalMs);
 void watch();

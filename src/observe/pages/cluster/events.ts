@@ -117,10 +117,10 @@ export function withFaults(
     if (kind === 'kill')
       return [{ atMs: fromMs, text: `Went down: ${text}.`, lesson: 'durability' }];
     if (kind === 'pause') {
-      return [
-        { atMs: fromMs, text: `Paused: ${text}.`, lesson: 'timeouts' },
-        { atMs: toMs, text: `The pause ended: ${text}.`, lesson: 'terms' },
-      ];
+      const start: ClusterEvent = { atMs: fromMs, text: `Paused: ${text}.`, lesson: 'timeouts' };
+      if (faults.some((it) => it.kind === 'kill' && it.fromMs === toMs && it.text === text))
+        return [start];
+      return [start, { atMs: toMs, text: `The pause ended: ${text}.`, lesson: 'terms' }];
     }
     if (kind !== 'partition') return [];
     const verb = partitions.some((it) => it.toMs === fromMs)

@@ -73,10 +73,11 @@ export function graphsOf(samples: SamplesByNode, zeroMs: number, shown: Span): G
       clusterCurve('median', 'accent', quantile(read, 0.5)),
     ],
   });
-  const changes = (reason: string): Measure => increase((it) => it.roleChanges[reason] ?? 0);
+  const changes = (...reasons: string[]): Measure =>
+    increase((it) => reasons.reduce((sum, reason) => sum + (it.roleChanges[reason] ?? 0), 0));
   const elections = [
     clusterCurve('pre-votes started', 'pre-candidate', changes('electionTimeout')),
-    clusterCurve('elections started', 'candidate', changes('preVoteWon')),
+    clusterCurve('elections started', 'candidate', changes('preVoteWon', 'preVoteSkipped')),
     clusterCurve('elections won', 'leader', changes('electionWon')),
   ];
   const replies = Object.entries(outcomeStyles).map(([outcome, { name, colour }]) => {

@@ -15,18 +15,22 @@ export interface InferredTimeline {
   readonly faults: readonly Fault[];
 }
 
+/** @param pausedAt for each node, the times at which earlier responses have reported it as paused */
 export function inferTimeline(
   history: ClusterHistory,
   samples: SamplesByNode,
   { members, nowMs }: ClusterResponseHeader,
   zeroMs: number,
+  pausedAt: ReadonlyMap<string, readonly number[]> = new Map(),
 ): InferredTimeline {
   const absences = members.map(({ node, reach }) =>
-    absencesOf(samples.get(node) ?? [], reach, nowMs).map((it) => ({
-      ...it,
-      fromMs: it.fromMs - zeroMs,
-      toMs: it.toMs - zeroMs,
-    })),
+    absencesOf(samples.get(node) ?? [], reach, nowMs)
+      .flatMap((it) => withPause(it, pausedAt.get(node) ?? []))
+      .map((it) => ({
+        ...it,
+        fromMs: it.fromMs - zeroMs,
+        toMs: it.toMs - zeroMs,
+      })),
   );
   const partitions = partitionsOf(history, absences);
   const lanes = members.map(({ node }, position): NodeLane => {
@@ -65,6 +69,17 @@ function absencesOf(
   if (reach === 'up') return spans;
   const fromMs = samples.at(-1)?.atMs ?? nowMs - pauseMs;
   return [...spans, { condition: reach, fromMs, toMs: Infinity, text: '' }];
+}
+
+/** A node that was found paused after its last sample went down only later. */
+function withPause(absence: ConditionSpan, pausedAt: readonly number[]): ConditionSpan[] {
+  const { condition, fromMs, toMs } = absence;
+  const lastMs = pausedAt.findLast((ms) => ms > fromMs && ms < toMs);
+  if (condition === 'paused' || lastMs === undefined) return [absence];
+  return [
+    { ...absence, condition: 'paused', toMs: lastMs },
+    { ...absence, fromMs: lastMs },
+  ];
 }
 
 /** Converts a node's states to the time spans of its roles. The span of its current role ends at infinity. */

@@ -72,10 +72,7 @@ export async function collectReports(session: Session): Promise<CollectedReports
   const failures = new Map<string, Failure>();
   const queries = new Map<string, Promise<void>>();
   let isFinished = false;
-  let onTimeout = (): void => {};
-  const timedOut = new Promise<void>((resolve) => {
-    onTimeout = resolve;
-  });
+  const { promise: timedOut, resolve: onTimeout } = Promise.withResolvers<void>();
   // Add the allowance for network latency only when the timeout expires, because round-trip times are unknown until the
   // connections are open.
   let cancel = after(session.timeoutMs, () => {

@@ -1,6 +1,7 @@
 /** Collects the frames of one turn of the event loop, and writes them to the socket together. */
 
 import type { Socket } from 'node:net';
+import { ownCopy } from '../../../common/own-copy.ts';
 import { acquireBlock, blockBytes, releaseBlock } from '../block-pool.ts';
 import { maxQueuedBytes } from './limits.ts';
 import { frameHeaderBytes, maxFrameBytes } from './protocol.ts';
@@ -104,7 +105,7 @@ export class Output {
     const isLong = needed > maxShortBytes;
     const larger = isLong
       ? acquireBlock()
-      : Buffer.allocUnsafe(Math.max(needed, 2 * this.#buffer.length, initialBufferBytes));
+      : Buffer.allocUnsafeSlow(Math.max(needed, 2 * this.#buffer.length, initialBufferBytes));
     this.#buffer.copy(larger, 0, 0, this.#at);
     this.#buffer = larger;
   }
@@ -128,7 +129,11 @@ export class Output {
     this.#at = 0;
     this.#frameAt = null;
     if (this.#socket.destroyed || !this.#socket.writable) return;
-    if (!isBlock) return void this.#socket.write(Buffer.from(buffer.subarray(0, length)));
+    if (!isBlock) {
+      const bytes = buffer.subarray(0, length);
+      const willWait = this.#socket.writableLength > 0;
+      return void this.#socket.write(willWait ? ownCopy(bytes) : Buffer.from(bytes));
+    }
     let isWaiting = false;
     this.#socket.write(buffer.subarray(0, length), (error) => {
       if (isWaiting && !error) releaseBlock(buffer);

@@ -2,6 +2,7 @@
 
 // Do not use the global `setImmediate`: fake timers in an application's tests replace it, which would stall all I/O.
 import { setImmediate } from 'node:timers';
+import { isPooled, ownCopy } from '../../../common/own-copy.ts';
 import { releaseBlock } from '../block-pool.ts';
 import type { FrameWriter } from './frame-writer.ts';
 import type { Headers } from './header-table.ts';
@@ -100,6 +101,10 @@ export class Stream {
     this.#waiting.push(bytes);
     this.#countWaiting(bytes.length);
     this.pump();
+    // The peer decides how long the rest waits.
+    const rest = this.#waiting.at(-1);
+    if (rest !== undefined && isPooled(rest))
+      this.#waiting[this.#waiting.length - 1] = ownCopy(rest);
   }
 
   /** Ends this side of the stream after all data, with trailers or without. */

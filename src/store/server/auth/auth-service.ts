@@ -1,5 +1,6 @@
 /** etcd's authentication service: users, their passwords and roles. */
 
+import { ownCopy } from '../../../common/own-copy.ts';
 import {
   authStatusResponse,
   grantPermissionRequest,
@@ -43,7 +44,7 @@ export function authService(options: LoginOptions): Methods {
   /** Builds a method that responds after a linearizable read. Any member can serve such a method. */
   const readMethod = (buildResponse: (bytes: Buffer, call: UnaryCall) => Uint8Array): Method =>
     unary((bytes, call) => {
-      const request = Buffer.from(bytes);
+      const request = ownCopy(bytes);
       member.query(
         ({ keys }) => call.reply(member.header(keys.revision), buildResponse(request, call)),
         call,

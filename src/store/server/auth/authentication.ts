@@ -1,5 +1,6 @@
 /** Authenticates each RPC, and delays it until the member has caught up far enough to serve it. */
 
+import { ownCopy } from '../../../common/own-copy.ts';
 import { doctorMethod } from '../../api/doctor.ts';
 import { apiError } from '../../api/errors.ts';
 import { drainMethod, snapshotMethod } from '../../api/maintenance.ts';
@@ -145,7 +146,7 @@ function authenticated(path: string, method: Method, options: AuthenticationOpti
         method.handle(bytes, call);
       };
       if (!waits && tryIdentify(call)) return attempt(call, () => begin(request));
-      const copy = Buffer.from(request);
+      const copy = ownCopy(request);
       catchUp(call, options, () => begin(copy));
     },
   };
@@ -239,7 +240,7 @@ function bufferUntilReady(
   });
   return {
     onMessage(bytes) {
-      const message = receiver === null ? Buffer.from(bytes) : bytes;
+      const message = receiver === null ? ownCopy(bytes) : bytes;
       enqueue((ready) => ready.onMessage(message));
     },
     onEnd: () => enqueue((ready) => ready.onEnd()),

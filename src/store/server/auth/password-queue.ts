@@ -5,7 +5,7 @@
  * share one hash computation, abandoned calls are dropped, and calls that are about to time out are deprioritized.
  */
 
-import { createHash } from 'node:crypto';
+import { hash as digest } from 'node:crypto';
 import type { Clock } from '../../../replica/index.ts';
 import { apiError } from '../../api/errors.ts';
 import type { UnaryCall } from '../../rpc/grpc/server.ts';
@@ -75,7 +75,7 @@ export class PasswordQueue {
     // Include the user name in the job's key. All unknown users have the same hash, so their logins would otherwise
     // share a job, and the response time would reveal which users exist.
     const login = JSON.stringify([user, password, hash]);
-    const key = createHash('sha256').update(login).digest('base64');
+    const key = digest('sha256', login, 'base64');
     return this.#add(caller, key, login, (onStep) =>
       this.#options.host.isPassword(password, hash, onStep),
     );
@@ -99,8 +99,7 @@ export class PasswordQueue {
     const { account } = caller.call;
     const bytes = callBytes + retainedData.length;
     if (!account.requests.take(bytes)) throw account.refuse();
-    const job = this.#jobs.get(key) ?? { work, waiters: [] };
-    this.#jobs.set(key, job);
+    const job = this.#jobs.getOrInsertComputed(key, () => ({ work, waiters: [] }));
     const result = new Promise((resolve, reject) => {
       job.waiters.push({ ...caller, resolve, reject });
     });

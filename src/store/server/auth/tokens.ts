@@ -5,13 +5,13 @@
  * `--auth-token jwt`, signed tokens are used instead: see signed-tokens.ts.
  */
 
-import { createHash } from 'node:crypto';
+import { hash } from 'node:crypto';
 import type { Clock } from '../../../replica/index.ts';
 import type { AccessControl, Identity } from '../../mvcc/access.ts';
 import type { UnaryCall } from '../../rpc/grpc/server.ts';
 import type { TokenAnnouncement } from '../machine/token-announcement.ts';
 
-const digestOf = (secret: string): string => createHash('sha256').update(secret).digest('base64');
+const digestOf = (secret: string): string => hash('sha256', secret, 'base64');
 
 export interface Secret {
   readonly secret: string;

@@ -3,7 +3,6 @@
 import { type StatsFs, statfsSync } from 'node:fs';
 import { statfs } from 'node:fs/promises';
 import { formatSize } from '../../../common/format-size.ts';
-import { blockBytesOf } from '../directory/block-size.ts';
 import { DataError } from '../directory/data-error.ts';
 
 /** A file cannot be written, because its disk has too little free space. */
@@ -22,16 +21,14 @@ const reserve = { fraction: 0.05, bytes: 256 * 2 ** 20 } as const;
 /** The number of bytes written between two checks of the free space, which other processes may be using up too. */
 export const spaceCheckIntervalBytes: number = 4 * 2 ** 20;
 
-function availableBytesOf(directory: string, stats: StatsFs): number {
-  const { blocks, bavail } = stats;
+function availableBytesOf({ blocks, bavail, frsize }: StatsFs): number {
   // Assume unlimited space if the file system reports no size, as some mounted object stores do.
   if (blocks === 0) return Number.POSITIVE_INFINITY;
-  const bsize = blockBytesOf(directory, stats);
-  return bavail * bsize - Math.min(reserve.bytes, reserve.fraction * blocks * bsize);
+  return bavail * frsize - Math.min(reserve.bytes, reserve.fraction * blocks * frsize);
 }
 
 export const availableOnDisk: AvailableSpace = async (directory) =>
-  availableBytesOf(directory, await statfs(directory));
+  availableBytesOf(await statfs(directory));
 
 /** @throws InsufficientSpaceError if `bytes` exceeds `availableBytes` */
 export function checkFits(directory: string, bytes: number, availableBytes: number): void {
@@ -47,5 +44,5 @@ export function checkFits(directory: string, bytes: number, availableBytes: numb
  * @throws InsufficientSpaceError
  */
 export function checkFreeSpace(directory: string, bytes: number): void {
-  checkFits(directory, bytes, availableBytesOf(directory, statfsSync(directory)));
+  checkFits(directory, bytes, availableBytesOf(statfsSync(directory)));
 }

@@ -7,7 +7,7 @@
  * ```
  */
 
-import { createHash, randomBytes } from 'node:crypto';
+import { hash, randomBytes } from 'node:crypto';
 
 export interface BackupName {
   /** When the backup was started, according to the member that wrote it, in milliseconds since 1970. */
@@ -60,8 +60,7 @@ export const nextSequenceNumber = (newest: BackupName | undefined, appliedIndex:
   Math.max((newest?.number ?? 0) + 1, appliedIndex);
 
 /** Identifies a node in file names by a short hash, because the node's name may contain invalid characters. */
-export const authorTag = (node: string): string =>
-  createHash('sha256').update(node).digest('hex').slice(0, 8);
+export const authorTag = (node: string): string => hash('sha256', node, 'hex').slice(0, 8);
 
 export const newDraftName = (cluster: string, author: string): string =>
   `draft-${cluster}-${author}-${randomBytes(4).toString('hex')}.part`;

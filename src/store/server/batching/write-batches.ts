@@ -29,14 +29,14 @@ export interface WriteBatchesOptions {
    * Returns the time until which write timeouts are extended because large messages are being sent over a slow link.
    */
   readonly slowUntilMs: () => number;
-  /** Returns the load on the state machine: see `Replica.machineLoad`. */
+  /** Returns the load on the state machine: see `ClusterReplica.machineLoad`. */
   readonly machineLoad: () => MachineLoad;
   /** Sending a batch is postponed with `clock.defer`, so that it includes all requests that were received together. */
   readonly clock: Pick<Clock, 'now' | 'after' | 'defer'>;
   readonly thresholds: Thresholds;
 }
 
-/** The time limits for a write: see `Replica.submit`. */
+/** The time limits for a write: see `ClusterReplica.submit`. */
 export interface WriteTimeouts {
   readonly timeoutMs: number;
   readonly limitMs: number;

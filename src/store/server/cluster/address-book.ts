@@ -1,6 +1,7 @@
 /** Updates the peer transport's addresses and members.json when the cluster's member list changes. */
 
 import { join } from 'node:path';
+import { ConnectionError } from '../../../common/connection-error.ts';
 import { messageOf } from '../../../common/message-of.ts';
 import type { RaftStatus } from '../../../raft/index.ts';
 import type { Clock } from '../../../replica/index.ts';
@@ -241,7 +242,7 @@ export class AddressBook {
     const { status, clusterId } = this.#options;
     const raftStatus = status();
     if (raftStatus !== null && this.#isRemovalCommitted(node, raftStatus))
-      throw new Error(removed(node, clusterId()));
+      throw new ConnectionError('removed', removed(node, clusterId()));
     return this.#addresses.has(node);
   }
 

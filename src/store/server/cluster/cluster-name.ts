@@ -3,7 +3,7 @@
  * automatically gets a distinct name, so that only members restored from the same state can bootstrap it together.
  */
 
-import { createHash } from 'node:crypto';
+import { hash } from 'node:crypto';
 
 const restoredMarker = ' restored as ';
 
@@ -20,7 +20,7 @@ const migratedPrefix = 'etcd continued as ';
  * @param origin all inputs that determine the restored state; must be identical on all members
  */
 export function restoredClusterName(token: string | null, origin: readonly unknown[]): string {
-  const id = createHash('sha256').update(JSON.stringify(origin)).digest('hex').slice(0, 12);
+  const id = hash('sha256', JSON.stringify(origin), 'hex').slice(0, 12);
   return (token === null ? migratedPrefix : token + restoredMarker) + id;
 }
 

@@ -13,6 +13,7 @@
  * - From then on, the other members reject its connections, so that it cannot become a voter.
  */
 
+import { ConnectionError } from '../../../common/connection-error.ts';
 import { tooOldError } from '../../../common/too-old.ts';
 import type { Cancel, Clock } from '../../../replica/index.ts';
 import { isPeerUrl } from '../config/urls.ts';
@@ -79,7 +80,8 @@ export class Levels {
   check(about: string | null): void {
     const { level, version } = parsePeerDetails(about);
     if (level >= this.#clusterLevel()) return;
-    throw new Error(
+    throw new ConnectionError(
+      'version',
       `this member's version (${version}) is too old for the cluster: ` +
         `start it with ${this.#ownDetails.version} or newer`,
     );

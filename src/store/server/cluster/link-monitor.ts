@@ -2,7 +2,7 @@
 
 import type { Clock } from '../../../replica/index.ts';
 import type { Problems } from '../log/problems.ts';
-import { type ConnectionFailure, codeOf } from '../net/failure-codes.ts';
+import { type ConnectionFailure, codeOf } from '../net/connection-failure.ts';
 import {
   isPersistent,
   isTransient,
@@ -39,6 +39,9 @@ export interface LinkState {
   readonly failures: number;
 }
 
+/** The cause of a rejection is reported with the disconnection that follows it. */
+type Rejection = Omit<LinkFailure, 'cause'>;
+
 class Link {
   failures = 0;
   /** Why the connection to the member fails; null while it works. */
@@ -47,7 +50,7 @@ class Link {
     reason: 'the peer has not answered yet',
   };
   /** A rejection on the outbound connection, kept until that connection closes. */
-  outboundRejection: LinkFailure | null = null;
+  outboundRejection: Rejection | null = null;
   /** Set while the peer has an inbound connection to this member. `url` is the address that the peer has reported. */
   inbound: { readonly url: string | null } | null = null;
   /** The last rejected inbound connection that claimed this peer's name. */
@@ -101,13 +104,13 @@ export class LinkMonitor {
   }
 
   /** Records that either side rejected the outbound connection to `node`, which is about to close. */
-  recordOutboundRejected(node: string, rejection: LinkFailure): void {
+  recordOutboundRejected(node: string, rejection: Rejection): void {
     this.#linkOf(node).outboundRejection = rejection;
   }
 
   recordDisconnected(node: string, fault: ConnectionFailure): void {
     const link = this.#linkOf(node);
-    link.outboundFailure = link.outboundRejection ?? { kind: 'unreachable', ...fault };
+    link.outboundFailure = { kind: 'unreachable', ...fault, ...link.outboundRejection };
     link.outboundRejection = null;
     link.failures++;
   }
@@ -199,8 +202,7 @@ export class LinkMonitor {
   }
 
   #linkOf(node: string): Link {
-    const link = this.#links.get(node) ?? new Link();
-    this.#links.set(node, link);
+    const link = this.#links.getOrInsertComputed(node, () => new Link());
     return link;
   }
 }

@@ -1,5 +1,6 @@
 /** Advice to the operator for a failing connection between members. */
 
+import { type ConnectionErrorCode, certificateCodes } from '../../../common/connection-error.ts';
 import {
   bareSetting,
   byAudience,
@@ -11,13 +12,8 @@ import {
 import { systemRemedy } from '../../../common/system-remedy.ts';
 import { dialAddressOf, isSecure } from '../config/urls.ts';
 import type { Problem } from '../log/problems.ts';
-import {
-  type ConnectionFailure,
-  type ConnectionFailureCode,
-  codeOf,
-  isCertificateFailure,
-  withPeerName,
-} from '../net/failure-codes.ts';
+import { type ConnectionFailure, codeOf } from '../net/connection-failure.ts';
+import { isRestored } from './cluster-name.ts';
 
 export interface LinkFailure extends ConnectionFailure {
   /** The peer is unreachable, rejects this member, is rejected by this member, or does not dial this member. */
@@ -44,7 +40,9 @@ interface RemedyContext {
   readonly addressRemedy: Text;
 }
 
-type Remedies = { readonly [Code in ConnectionFailureCode]?: (context: RemedyContext) => Text };
+type AdviceKey = ConnectionErrorCode | 'otherRestore';
+
+type Remedies = { readonly [Code in AdviceKey]?: (context: RemedyContext) => Text };
 
 /** Advice for connection failures that also occur normally, while a member starts, stops, joins or leaves. */
 const transientRemedies: Remedies = {
@@ -122,11 +120,10 @@ const persistentRemedies: Remedies = {
     'check that the address is right, and that each member uses its own, most recent data directory: see docs/store/members.md',
 };
 
-const remedyIn = (
-  remedies: Remedies,
-  fault: ConnectionFailure,
-): Remedies[ConnectionFailureCode] => {
+const remedyIn = (remedies: Remedies, fault: ConnectionFailure): Remedies[AdviceKey] => {
   const code = codeOf(fault);
+  // The reason quotes both cluster names.
+  if (code === 'otherCluster' && isRestored(fault.reason)) return remedies.otherRestore;
   return code === null ? undefined : remedies[code];
 };
 
@@ -152,10 +149,14 @@ const headlines: { readonly [Kind in LinkFailure['kind']]: Pick<Problem, 'what'>
 /** What etcd logs when a connection to a member fails because of a certificate. */
 function etcdMessageOf(failure: LinkFailure): string | null {
   const code = codeOf(failure);
-  const isRefused = failure.kind === 'refused' && isCertificateFailure(code);
+  const isRefused = failure.kind === 'refused' && certificateCodes.some((it) => it === code);
   if (isRefused || code === 'commonName') return 'remote error: tls: bad certificate';
   return code === 'allowedHost' ? 'client certificate authentication failed' : null;
 }
+
+/** Replaces "the caller" at the start of a rejection message with the peer's name. */
+const withPeerName = (reason: string, name: string): string =>
+  reason.replace(/(?<=^|^the certificate of )the caller/, () => name);
 
 /** @param hasTls whether this member has a peer certificate */
 export function linkProblem(failure: LinkFailure, other: PeerInfo, hasTls: boolean): Problem {

@@ -107,7 +107,7 @@ export class Peers {
       createId: () => host.randomBytes(16).toString('hex'),
       hasRandomPort: hasRandomPeerPort(flags),
       // A member rejoins as a learner, and membership-sync.ts later promotes it to voter.
-      rejoinsAs: flags.isRejoining ? 'learner' : null,
+      mayRejoin: flags.isRejoining,
       returningRole: (node) => (options.machine.roster.removed.has(node) ? null : 'learner'),
       checkFiles: options.checkFiles,
       onChange: (admissionStatus) => this.#onAdmissionStatus(admissionStatus),

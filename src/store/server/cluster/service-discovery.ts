@@ -3,7 +3,7 @@
  * first N to register form the cluster.
  */
 
-import { createHash } from 'node:crypto';
+import { hash } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import { posix } from 'node:path';
 import { bareSetting, phrase, setting } from '../../../common/phrase.ts';
@@ -83,12 +83,7 @@ async function register(
   }
   const prefix = `${registry}members/`;
   // The key is deterministic, so that a restarted member does not register twice.
-  const key =
-    prefix +
-    createHash('sha1')
-      .update([...urls].sort().join('') + token)
-      .digest('hex')
-      .slice(0, 16);
+  const key = prefix + hash('sha1', [...urls].sort().join('') + token, 'hex').slice(0, 16);
   const value = urls.map((url) => `${name}=${url}`).join();
   if ((await store.get(key)) !== value) await store.put(key, value);
   const all: Entry<string>[] = [];

@@ -4,6 +4,7 @@
  */
 
 import { formatSize } from '../../../common/format-size.ts';
+import { ownCopy } from '../../../common/own-copy.ts';
 import type { Clock } from '../../../replica/index.ts';
 import { apiError } from '../../api/errors.ts';
 import type { UnaryCall } from '../../rpc/grpc/server.ts';
@@ -53,7 +54,7 @@ export class Admission {
       if (write.hasPut) quota.alarm = null;
       return next(request);
     }
-    const copy = Buffer.from(request);
+    const copy = ownCopy(request);
     const admitting = (): Promise<void> => this.#admit(call, write, copy.length);
     chargeWhileWaiting(call, copy.length, admitting, () => next(copy));
   }
@@ -87,8 +88,9 @@ export class Admission {
       return verdict !== verdicts.wait;
     });
     // The wait timed out, but space may still be freed, so report a transient error instead of NOSPACE. The application
-    // must retry it: etcd's Go client does not.
-    if (verdict === verdicts.wait && !(hasPut && quota.isFull)) {
+    // must retry it: etcd's Go client does not. An inexact size may still include compacted data.
+    const isFull = quota.areDisksFull || (quota.isUsedUp && member.machine.size.isSizeExact);
+    if (verdict === verdicts.wait && !(hasPut && isFull)) {
       member.thresholds.onMode?.('a write times out waiting for space');
       throw apiError('tooManyRequests');
     }

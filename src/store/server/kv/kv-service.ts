@@ -1,5 +1,6 @@
 /** etcd's key-value service. */
 
+import { ownCopy } from '../../../common/own-copy.ts';
 import { apiError } from '../../api/errors.ts';
 import { compactionRequest, deleteRangeRequest, rangeRequest } from '../../api/kv.ts';
 import { checkKey, checkPut, checkRange, checkTxn } from '../../mvcc/checks.ts';
@@ -68,7 +69,7 @@ export function kvService(
       ?.transact(receivedTxn.create({ success: [operation as ReceivedOperation] }));
     const { account } = call;
     if (!account.requests.take(request.length)) throw account.refuse();
-    const copy = Buffer.from(request);
+    const copy = ownCopy(request);
     checkRangesFit(ranges, member, reads, call)
       .finally(() => account.requests.release(copy.length))
       .then(() => call.isOver || member.proposeAndReply(kind, copy, call))

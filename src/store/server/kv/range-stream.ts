@@ -11,6 +11,7 @@ import {
 } from '../../api/kv.ts';
 import { checkRange } from '../../mvcc/checks.ts';
 import { isInOrder, streamResponse } from '../../mvcc/ranges.ts';
+import { sortOrders, sortTargets } from '../../mvcc/requests.ts';
 import type { Steps } from '../../mvcc/steps.ts';
 import type { StreamCall } from '../../rpc/grpc/server.ts';
 import { codes, GrpcError } from '../../rpc/grpc/status.ts';
@@ -23,12 +24,7 @@ const initialPairsPerMessage = 10;
 
 export function rangeStream(member: Member, reads: ReadScheduler): Methods {
   const handle = (bytes: Buffer, call: StreamCall): void => {
-    const request = rangeRequest.decode(bytes);
-    checkRange(request);
-    if (!isInOrder(request)) {
-      const text = 'RangeStream only supports ranges in ascending key order, without filters';
-      throw new GrpcError(codes.unimplemented, text);
-    }
+    const request = checked(rangeRequest.decode(bytes));
     const parts = request.rangeEnd === '' ? 'oneKey' : 1;
     const run = async (): Promise<void> =>
       reads.run(call, parts, (slot) => send(member, request, call, slot));
@@ -38,6 +34,21 @@ export function rangeStream(member: Member, reads: ReadScheduler): Methods {
     else member.query(read, call);
   };
   return { '/etcdserverpb.KV/RangeStream': streaming(handle) };
+}
+
+/**
+ * Returns the request to execute. Like etcd, it accepts any sort target without a sort order. etcd then sorts each
+ * message separately, which can skip or repeat keys, so the target is ignored here.
+ */
+function checked(given: RangeRequest): RangeRequest {
+  checkRange(given);
+  const request =
+    given.sortOrder === sortOrders.none ? { ...given, sortTarget: sortTargets.key } : given;
+  if (isInOrder(request)) return request;
+  const isByKey =
+    request.sortTarget === sortTargets.key && request.sortOrder !== sortOrders.descend;
+  const unsupported = isByKey ? 'revision filters' : 'custom sort orders';
+  throw new GrpcError(codes.unimplemented, `RangeStream does not support ${unsupported}`);
 }
 
 /**
@@ -80,7 +91,8 @@ function* send(
         pairs *= 2;
         if (isSent) await slot.waitForDrain();
       }
-      part.push(kv);
+      // As in etcd 3.7, which reads such keys from an index that has no leases.
+      part.push(request.keysOnly ? { ...kv, lease: 0n } : kv);
       bytes += kv.key.length + kv.value.length;
     }
   };

@@ -1,5 +1,6 @@
 /** etcd's lock and election services. */
 
+import { ownCopy } from '../../../common/own-copy.ts';
 import {
   campaignRequest,
   campaignResponse,
@@ -26,7 +27,7 @@ export function concurrencyServices(
   admission: Admission,
 ): Methods {
   const run = (handle: Handler, request: Buffer, call: UnaryCall): void => {
-    handle(Buffer.from(request), baseLocks.as(call), signalOf(member, call)).then(
+    handle(ownCopy(request), baseLocks.as(call), signalOf(member, call)).then(
       (parts) => call.reply(...parts),
       (error) => call.fail(clientErrorOf(error)),
     );

@@ -1,6 +1,6 @@
 /** The interface through which services access this member's replica and state. */
 
-import { createHash } from 'node:crypto';
+import { hash } from 'node:crypto';
 import { bindingOf, type ClusterRecord, type Standing } from '../../../cluster/identity/index.ts';
 import type { ClusterReplica } from '../../../cluster/replica/cluster-replica.ts';
 import { type EventLoop, realLoop } from '../../../replica/event-loop.ts';
@@ -39,7 +39,7 @@ const timedOut = { kind: 'refused', reason: 'timedOut' } as const;
 
 /** Hashes names to an etcd-style 64-bit member or cluster ID. Never 0. */
 export function idOf(...names: readonly string[]): bigint {
-  return createHash('sha256').update(names.join('\0')).digest().readBigUInt64BE() | 1n;
+  return hash('sha256', names.join('\0'), 'buffer').readBigUInt64BE() | 1n;
 }
 
 export interface MemberOptions {
@@ -294,7 +294,7 @@ export class Member {
     this.command(kind, request, call, (body, revision) => call.reply(this.header(revision), body));
   }
 
-  /** Takes a new snapshot, to release the tables that the previous one pins on disk. See `Replica.snapshotSoon`. */
+  /** Takes a new snapshot, even if no client writes. See `ClusterReplica.snapshotSoon`. */
   renewSnapshot(isUrgent = false): void {
     this.replica.snapshotSoon(isUrgent);
     // A snapshot can only be taken after a new log entry, and an idle cluster would not append one.

@@ -3,18 +3,21 @@
 import type { Socket } from 'node:net';
 import type { Server, TLSSocket } from 'node:tls';
 import { handshakeErrorOf } from '../../../cluster/transport/index.ts';
+import {
+  type ConnectionErrorCode,
+  connectionErrorCodeOf,
+} from '../../../common/connection-error.ts';
 import { byAudience, phrase, setting, type Text } from '../../../common/phrase.ts';
 import { remoteHostOf } from '../../../common/socket-address.ts';
 import type { Problems } from '../log/problems.ts';
 import { underlyingSocketOf } from './address.ts';
-import { type ConnectionFailure, type ConnectionFailureCode, codeOf } from './failure-codes.ts';
 
 const tool = byAudience({ operator: 'etcdctl', programmer: 'npx raftwright ctl' });
 
 /** TLS handshake failures and their fixes. Each kind is logged as one warning, however many clients it affects. */
 const kinds: readonly (readonly [
   kind: string,
-  codes: readonly ConnectionFailureCode[],
+  codes: readonly ConnectionErrorCode[],
   remedy: Text,
 ])[] = [
   [
@@ -73,23 +76,19 @@ export function watchHandshakes(server: Server, problems: Problems): void {
   server.on('connection', (socket: Socket) => void socket.remoteAddress);
   server.on('tlsClientError', (error, socket) => {
     const cause = handshakeErrorOf(error);
-    if (cause !== null) reportRefusal(problems, socket, { reason: cause.message, cause });
+    if (cause !== null) reportRefusal(problems, socket, cause);
     // Node.js leaves the socket open after a handshake timeout.
     socket.destroy();
   });
 }
 
-export function reportRefusal(
-  problems: Problems,
-  socket: TLSSocket,
-  failure: ConnectionFailure,
-): void {
-  const code = codeOf(failure);
+export function reportRefusal(problems: Problems, socket: TLSSocket, cause: Error): void {
+  const code = connectionErrorCodeOf(cause);
   const [kind, , remedy] = kinds.find(([, codes]) => codes.some((it) => it === code)) ?? other;
   problems.note(`client-tls:${kind}`, {
     what: 'a client TLS handshake failed',
     inEtcd: 'rejected connection on client endpoint',
-    cause: `${failure.reason} (a client at ${hostOf(socket)})`,
+    cause: `${cause.message} (a client at ${hostOf(socket)})`,
     remedy,
   });
 }

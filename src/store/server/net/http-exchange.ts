@@ -2,6 +2,7 @@
 
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import { TLSSocket } from 'node:tls';
+import { ownCopy } from '../../../common/own-copy.ts';
 import type { Headers } from '../../rpc/http2/header-table.ts';
 import { errors } from '../../rpc/http2/protocol.ts';
 import { headerOf } from '../../rpc/http2/requests.ts';
@@ -149,7 +150,7 @@ export function http2Exchange(
   };
   const receiver: StreamReceiver = {
     // Copy the bytes, because the connection owns the buffer.
-    onData: (bytes, from, to) => body.add(Buffer.from(bytes.subarray(from, to))),
+    onData: (bytes, from, to) => body.add(ownCopy(bytes.subarray(from, to))),
     onEnd: () => body.end(),
     onReset() {
       body.end();

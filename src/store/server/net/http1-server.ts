@@ -1,7 +1,8 @@
 /** HTTP/1.1 on connections that a listener has accepted. */
 
-import { createServer, type IncomingMessage, type ServerResponse } from 'node:http';
+import type { IncomingMessage, ServerResponse } from 'node:http';
 import type { Socket } from 'node:net';
+import { http } from '../../../common/node-http.ts';
 import { callBytes } from '../../rpc/memory-shares.ts';
 import type { Client } from './client.ts';
 import { type HttpExchange, http1Exchange } from './http-exchange.ts';
@@ -39,7 +40,7 @@ interface Connection {
 export class Http1Server {
   readonly #events: Http1Events;
   readonly #connections = new WeakMap<Socket, Connection>();
-  readonly #http = createServer(serverOptions);
+  readonly #http = http.createServer(serverOptions);
 
   constructor(events: Http1Events) {
     this.#events = events;

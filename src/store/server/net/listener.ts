@@ -221,7 +221,6 @@ function serveHttp2(
   onClose: () => void,
 ): Connection {
   const { methods, maxMessageBytes, observer = {}, openStreams } = options;
-  // List the fields explicitly, because a spread would create a separate V8 hidden class for each connection.
   const callOptions = {
     methods,
     maxMessageBytes,

@@ -35,7 +35,7 @@ export class SecureServer extends Server {
       socket.on('error', () => {});
       const rejection = await verdictOf(socket);
       if (rejection === null) return onAccepted(socket);
-      if (problems) reportRefusal(problems, socket, { reason: rejection });
+      if (problems) reportRefusal(problems, socket, rejection);
       socket.destroy();
     });
   }

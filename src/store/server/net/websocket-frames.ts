@@ -1,5 +1,7 @@
 /** The frames of a WebSocket (RFC 6455, section 5). */
 
+import { ownCopy } from '../../../common/own-copy.ts';
+
 export const opcodes = {
   continuation: 0,
   text: 1,
@@ -53,7 +55,7 @@ export class FrameReader {
       if (used === 0) break;
       bytes = bytes.subarray(used);
     }
-    this.#partial = Buffer.from(bytes);
+    this.#partial = ownCopy(bytes);
     return true;
   }
 

@@ -3,10 +3,11 @@
  * body, and each response line is a message. Until it is upgraded, it can be rejected like any other request.
  */
 
-import { createHash } from 'node:crypto';
-import { type IncomingHttpHeaders, type IncomingMessage, STATUS_CODES } from 'node:http';
+import { hash } from 'node:crypto';
+import type { IncomingHttpHeaders, IncomingMessage } from 'node:http';
 import type { Socket } from 'node:net';
 import { TLSSocket } from 'node:tls';
+import { http } from '../../../common/node-http.ts';
 import { addressOf } from './address.ts';
 import type { HttpExchange, ResponseHeaders } from './http-exchange.ts';
 import { FrameReader, frameHead, opcodes } from './websocket-frames.ts';
@@ -75,7 +76,7 @@ export class WebSocketExchange implements HttpExchange {
     this.#writeHead(101, {
       Upgrade: 'websocket',
       Connection: 'Upgrade',
-      'Sec-WebSocket-Accept': createHash('sha1').update(key).digest('base64'),
+      'Sec-WebSocket-Accept': hash('sha1', key, 'base64'),
       ...(hasToken && { 'Sec-WebSocket-Protocol': 'Bearer' }),
     });
     this.#isUpgraded = true;
@@ -87,7 +88,7 @@ export class WebSocketExchange implements HttpExchange {
 
   #writeHead(status: number, fields: ResponseHeaders): void {
     const lines = Object.entries(fields).map(([name, value]) => `${name}: ${value}\r\n`);
-    this.#send(`HTTP/1.1 ${status} ${STATUS_CODES[status]}\r\n${lines.join('')}\r\n`);
+    this.#send(`HTTP/1.1 ${status} ${http.STATUS_CODES[status]}\r\n${lines.join('')}\r\n`);
   }
 
   announce(bytes: number | null): void {

@@ -164,8 +164,8 @@ export class Volume implements StateSpace {
     const stats = await this.#host.statfs(this.path).catch(() => null);
     if (stats === null || stats.blocks === 0) return Number.POSITIVE_INFINITY;
     this.device = stats.device;
-    this.totalBytes = stats.blocks * stats.bsize;
-    return stats.bavail * stats.bsize;
+    this.totalBytes = stats.blocks * stats.frsize;
+    return stats.bavail * stats.frsize;
   }
 
   claim(bytes: number, work: keyof Floors = 'merges'): SpaceClaim | null {

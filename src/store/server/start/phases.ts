@@ -194,6 +194,7 @@ export async function startRaft(
     seed,
     clock: host.clock,
     settings: raftSettings(flags, seed),
+    isPreferredLeader: flags.preferredLeader === flags.name,
     machine: withSessions(storage.state.machine),
     store: withSnapshotSizeCheck(storage),
     sizeOf: ({ length }) => length,

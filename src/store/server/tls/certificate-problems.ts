@@ -86,6 +86,7 @@ function findingsOf(use: CertificateUse, nowMs: number): Finding[] {
     ...nameProblems(use),
     ...revocationProblems(use),
     ...signingProblems(use),
+    ...goClientProblems(use),
     ...hostProblems(use),
   ];
 }
@@ -218,6 +219,21 @@ function signingProblems(use: CertificateUse): Finding[] {
     remedy: phrase`use only TLS 1.3 (${setting('tls-min-version')}), or ${replacementRemedy(use, cert, 'one whose key usage has digitalSignature')}`,
   };
   return [{ file: cert, rank: isOnlyVersion ? ranks.refused : ranks.likelyRefused, problem }];
+}
+
+/**
+ * Go 1.27 accepts ML-DSA signatures on certificates, but omits them from `signature_algorithms_cert` (go.dev/issue/82536).
+ * OpenSSL then refuses to present such a certificate.
+ */
+function goClientProblems(use: CertificateUse): Finding[] {
+  const { side, cert, chain } = use;
+  if (side !== 'client' || !chain[0].isSignedWithMlDsa) return [];
+  const problem = {
+    what: 'a certificate does not work with Go clients, such as etcdctl',
+    cause: `${cert} is signed with ML-DSA, which Go 1.27 does not announce, so OpenSSL ends the handshake`,
+    remedy: replacementRemedy(use, cert, 'one that an RSA, ECDSA or Ed25519 CA has signed'),
+  };
+  return [{ file: cert, rank: ranks.likelyRefused, problem }];
 }
 
 function hostProblems(use: CertificateUse): Finding[] {

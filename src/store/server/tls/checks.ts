@@ -1,6 +1,7 @@
-/** Verifies the certificate of a client or peer. Peers classify these messages by text: see net/failure-codes.ts. */
+/** Verifies the certificate of a client or peer. */
 
-import type { Verifier } from '../../../cluster/transport/index.ts';
+import { noCertificateError, type Verifier } from '../../../cluster/transport/index.ts';
+import { ConnectionError, type ConnectionErrorCode } from '../../../common/connection-error.ts';
 import { remoteHostOf } from '../../../common/socket-address.ts';
 import { timeOfDayMs } from '../../../common/time-of-day.ts';
 import {
@@ -33,6 +34,23 @@ export interface VerifyRules {
   readonly checksClientAddress: boolean;
 }
 
+const codes: Record<VerifyFailure['kind'], ConnectionErrorCode> = {
+  missing: 'noCertificate',
+  untrusted: 'authority',
+  expired: 'expired',
+  notValidYet: 'notValidYet',
+  purpose: 'purpose',
+  revoked: 'revoked',
+  list: 'revocationList',
+  host: 'calledHost',
+  allowedHost: 'allowedHost',
+  name: 'commonName',
+  other: 'unacceptable',
+};
+
+const rejectionOf = (subject: string, { kind, text }: VerifyFailure): Error =>
+  new ConnectionError(codes[kind], `${subject} ${text}`);
+
 export function verifierOf(
   caCertificates: readonly Certificate[],
   list: RevocationList | null,
@@ -64,11 +82,14 @@ export function verifierOf(
         fault ??= opensslFailure(socket, verified);
       }
       const leaf = verified?.presented[0];
-      if (fault?.kind === 'missing') return 'the caller has no certificate';
-      if (fault !== null || leaf === undefined)
-        return `the certificate of the caller ${fault?.text}`;
+      if (fault?.kind === 'missing') return noCertificateError();
+      if (fault !== null) return rejectionOf('the certificate of the caller', fault);
+      if (leaf === undefined) return noCertificateError();
       if (address === undefined || (await mayConnectFrom(leaf.names, address))) return null;
-      return `the certificate of the caller is not for the address ${address}, but for ${hostsOf(leaf)}`;
+      return new ConnectionError(
+        'callerAddress',
+        `the certificate of the caller is not for the address ${address}, but for ${hostsOf(leaf)}`,
+      );
     },
     ofCalled(socket, host) {
       // This check is synchronous, so a new revocation list applies only to the next connection.
@@ -89,7 +110,7 @@ export function verifierOf(
           opensslFailure(socket, verified)
         );
       });
-      return fault === null ? null : `its certificate ${fault.text}`;
+      return fault === null ? null : rejectionOf('its certificate', fault);
     },
   };
 }
@@ -105,5 +126,5 @@ export function nameFailure(
     };
   }
   if (hosts.length === 0 || hosts.some((host) => matchesHost(leaf.names, host))) return null;
-  return { kind: 'host', text: `is for no host that is allowed, but for ${hostsOf(leaf)}` };
+  return { kind: 'allowedHost', text: `is for no host that is allowed, but for ${hostsOf(leaf)}` };
 }

@@ -3,6 +3,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { findWorkload } from '../../../../src/lab/check/workloads/index.ts';
+import { missingCodeError } from '../../../../src/lab/check/workloads/strict-protocol.ts';
 import {
   type ClientOperation,
   defaultWorkloadOptions,
@@ -144,6 +145,10 @@ for (const [name, all] of Object.entries(exchanges)) {
       const outcomeOfCode = (code: number) =>
         protocol.toCompletion(operation, { type: 'error', code }).type;
       assert.equal(outcomeOfCode(11), 'fail');
+      assert.deepEqual(protocol.toCompletion(operation, { type: 'error', code: '11' }), {
+        type: isReadOnly ? 'fail' : 'info',
+        error: missingCodeError,
+      });
       assert.equal(outcomeOfCode(13), isReadOnly ? 'fail' : 'info');
       assert.equal(
         protocol.unanswered(operation, 'net-timeout').type,

@@ -16,7 +16,7 @@ import type { TestContext } from 'node:test';
 import { fileURLToPath } from 'node:url';
 import { type ProcessResult, repositoryFile } from '../../../support/process.ts';
 
-const fakeMaelstrom = fileURLToPath(new URL('fake-maelstrom.js', import.meta.url));
+const fakeMaelstrom = fileURLToPath(new URL('fake-maelstrom.ts', import.meta.url));
 const java17 = 'openjdk version "17.0.15" 2025-04-15';
 
 export class FakeInstallation {

@@ -64,7 +64,7 @@ for (const [what, mode] of [
     );
     assert.equal(ended.status, 1, ended.stdout);
     const history = join(resultsOf(ended), 'history.jsonl');
-    const checked = await run(raftwright, ['check', '--strict', history]);
+    const checked = await run(raftwright, ['check', history]);
     assert.equal(checked.status, 1, 'the recorded history gets the same verdict');
   });
 }

@@ -115,6 +115,17 @@ for (const [name, bin] of Object.entries({ 'lin-kv': linKv, 'a course solution':
   });
 }
 
+test('the --play page explains that an isolated node lacks a majority, and a short run is valid', async (t) => {
+  const { child, url } = await play(t, linKv);
+  await sendUntilOk(url, { kind: 'write', node: 'n0', key: 1000, value: 1 });
+  await post(url, [{ kind: 'isolate', node: 'n0' }]);
+  await send(url, { kind: 'write', node: 'n0', key: 1000, value: 2 });
+  const [failed] = (await stateAt(url)).requests;
+  assert.deepEqual(failed?.notes, ['Nodes on the side of n0: 1 of 3 (n0), but 2 are needed.']);
+  await post(url, [{ kind: 'stop' }]);
+  assert.match((await child.ended).stdout, /\nVALID/);
+});
+
 test('the --play page explains a shared key and a missing majority, and the report shows the latency', async (t) => {
   const { child, url } = await play(t, linKv);
   await sendUntilOk(url, { kind: 'write', node: 'n0', key: 0, value: 777 });

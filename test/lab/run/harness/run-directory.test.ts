@@ -12,7 +12,7 @@ test('runs that start simultaneously in one results directory do not conflict', 
   t.after(() => rmSync(store, { recursive: true }));
   const [processes, runs] = [4, 100];
   const begin = `
-    import { RunDirectory } from '${new URL('../../../../src/lab/run/harness/run-directory.js', import.meta.url)}';
+    import { RunDirectory } from '${new URL('../../../../src/lab/run/harness/run-directory.ts', import.meta.url)}';
     for (let run = 0; run < ${runs}; run++) new RunDirectory(${JSON.stringify(store)}, 'echo', new Date());
   `;
   const ended = await Promise.all(

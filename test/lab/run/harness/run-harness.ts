@@ -1,6 +1,6 @@
 /** Runs the harness as a child process, with a separate results directory for each test file. */
 
-import { chmodSync, mkdtempSync, rmSync } from 'node:fs';
+import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after } from 'node:test';
@@ -14,12 +14,10 @@ export const store: string = mkdtempSync(join(tmpdir(), 'raftwright-test-'));
 after(() => rmSync(store, { recursive: true }));
 
 function programBeside(name: string): string {
-  const path = fileURLToPath(new URL(`${name}.js`, import.meta.url));
-  chmodSync(path, 0o755);
-  return path;
+  return fileURLToPath(new URL(`${name}.ts`, import.meta.url));
 }
 
-/** Returns the path of a node program in test/lab/nodes, and makes it executable. */
+/** Returns the path of a node program in test/lab/nodes. */
 export function nodeProgram(name: string): string {
   return programBeside(`../../nodes/${name}`);
 }

@@ -4,6 +4,7 @@ import { MaelstromNetwork } from '../../../../src/lab/model/network/maelstrom-ne
 import { Rng } from '../../../../src/lab/model/rng.ts';
 import { VirtualClock } from '../../../../src/lab/model/time/virtual-clock.ts';
 import { addServices } from '../../../../src/lab/run/harness/services.ts';
+import { ExactNumber } from '../../../../src/machine/json.ts';
 import type { Body } from '../../../../src/maelstrom/message.ts';
 
 /** Creates a network with the built-in services and two nodes. It has no latency, so replies arrive immediately. */
@@ -154,4 +155,17 @@ test('lin-tso: timestamps count up from 0 across all nodes', () => {
   const call = start();
   const stamps = ['n0', 'n1', 'n0'].map((node) => call('lin-tso', { type: 'ts' }, node)['ts']);
   assert.deepEqual(stamps, [0, 1, 2]);
+});
+
+test('as in Clojure, the services tell 1 from 1.0, but not 1.0 from 1.00', () => {
+  const call = start();
+  const [double, longer] = [new ExactNumber('1.0'), new ExactNumber('1.00')];
+  call('lin-kv', { type: 'write', key: 1, value: { a: [1] } });
+  assert.equal(call('lin-kv', { type: 'read', key: double })['code'], 20);
+  assert.equal(call('lin-kv', { type: 'cas', key: 1, from: { a: [double] }, to: 2 })['code'], 22);
+  assert.equal(
+    call('lin-kv', { type: 'cas', key: 1, from: { a: [1] }, to: double }).type,
+    'cas_ok',
+  );
+  assert.equal(call('lin-kv', { type: 'cas', key: 1, from: longer, to: 2 }).type, 'cas_ok');
 });

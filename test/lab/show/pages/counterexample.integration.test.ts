@@ -133,7 +133,7 @@ test('a counterexample contains a partial linearization and the impossible opera
     'It returned 1; when it completed, the register can only have held 4. In the reduced history below, it can only have held 2.',
   );
   assert.match(first?.leftOut.join(' ') ?? '', /2 of 5 operations on this key are left out/);
-  assert.match(first?.leftOut.join(' ') ?? '', /before write 2 of process 0/);
+  assert.match(first?.leftOut.join(' ') ?? '', /before write 2 by process 0/);
 });
 
 test('a valid history has no counterexample, and an invalid one shows at most ten keys', () => {

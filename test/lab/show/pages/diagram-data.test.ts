@@ -120,18 +120,20 @@ test('a duplicated message becomes two arrows with the same send time', () => {
 });
 
 test('the diagram draws bundled messages separately, and shows the content and original sender of relayed ones', () => {
-  const inner = { type: 'voteRequest', term: 7 };
-  const relay = { type: 'relay', origin: 'n3', number: 9, path: [], message: inner };
-  const parts = [{ type: 'appendResponse', term: 7, result: { kind: 'accepted' } }, relay];
-  const model = modelOf([send(1, 4, 'n1', 'n2', { type: 'bundle', parts }), receive(2, 4)]);
+  const parts = [
+    { type: 'appendResponse', term: 7, result: { kind: 'accepted' } },
+    { type: 'voteRequest', term: 7 },
+  ];
+  const message = { type: 'bundle', parts };
+  const relay = { type: 'relay', origin: 'n3', number: 9, path: [], message };
+  const model = modelOf([send(1, 4, 'n1', 'n2', relay), receive(2, 4)]);
   assert.deepEqual(arrows(model), [
     'n1>n2 appendResponse 1..2 received',
     'n1>n2 voteRequest 1..2 received',
   ]);
   assert.equal(model.messages.packet[0], model.messages.packet[1]);
-  assert.deepEqual([...model.messages.origin], [0, 2]);
-  assert.deepEqual(model.contents(0), parts[0]);
-  assert.deepEqual(model.contents(1), { ...inner, relay: { number: 9, path: [] } });
+  assert.deepEqual([...model.messages.origin], [2, 2]);
+  assert.deepEqual(model.contents(1), { ...parts[1], relay: { number: 9, path: [] } });
   assert.equal(model.field(0, 'result', 'kind'), 'accepted');
 });
 

@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { firstManualProcess } from '../../../../src/lab/model/workload/load.ts';
+import { firstManualProcess } from '../../../../src/lab/model/workload/manual-process.ts';
 import { TracedCluster } from '../../../../src/lab/show/runs/traced-cluster.ts';
 import type { Body } from '../../../../src/maelstrom/message.ts';
 import { integrationTest, isDeep } from '../../../support/tiers.ts';
@@ -59,7 +59,7 @@ for (const [name, dialect] of Object.entries(clearDialects)) {
     const run = await runFailover(dialect);
     assert.deepEqual(finalStates(run), finalStates(await inCourseFormat));
     assert.match(texts(run.traced.history.story), /uncommitted entries of n\d were replaced/);
-    const expected = { violations: [], warnings: [], isCourseFormat: false };
+    const expected = { violations: [], warnings: [], format: 'dialect' };
     assert.deepEqual(run.traced.invariants, {
       ...expected,
       coverage: { tested: sharedRules, untested: [] },
@@ -157,13 +157,13 @@ test('a node that relays its leader’s requests, or sends them to itself, is no
   assert.equal(traced.history.states[0]?.at(-1)?.role, 'leader');
 });
 
-test('for an unknown format, the cluster view has links and lists the message types, but no roles or checks', () => {
+test('for an unknown format, the cluster view has links and lists the message types, but no roles', () => {
   const traced = new TracedCluster(['n1', 'n2']);
   deliver(traced, 'n1', 'n2', { type: 'vote_request', term: 1 });
   for (const type of ['write', 'logRequest', '\x1b[2J', 'x'.repeat(1000), ...'abcdefghijk'])
     deliver(traced, 'n1', 'n2', { type });
   traced.advance(1000);
-  assert.equal(traced.invariants, null);
+  assert.deepEqual(traced.invariants?.coverage.tested, []);
   assert.deepEqual(traced.history.states, [[], []]);
   assert.deepEqual(traced.history.links[0]?.marks, ['.>', '..']);
   assert.match(
@@ -240,3 +240,15 @@ for (const [position, [name, dialect]] of allDialects.entries()) {
     },
   );
 }
+
+test('votes are checked although the other messages are unknown, and nothing else is said to hold', () => {
+  const traced = new TracedCluster(nodes);
+  vote(traced, 'n1');
+  deliver(traced, 'n1', 'n2', { type: 'replicate', term: 1 });
+  const { tested, untested } = traced.invariants?.coverage ?? assert.fail();
+  assert.deepEqual(tested, ['no-second-vote']);
+  for (const { reason } of untested)
+    assert.match(reason, /unless in the unknown messages replicate/);
+  vote(traced, 'n2');
+  assert.match(String(traced.invariants?.violations[0]?.text), /no-second-vote/);
+});

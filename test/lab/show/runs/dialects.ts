@@ -173,7 +173,18 @@ export const ambiguousDialects: { readonly [name: string]: readonly [Dialect, Re
   ],
   'an unknown name for the entries': [
     edit('append_entries', (body) => ({ entries: undefined, suffix: body['entries'] })),
-    /Logs were neither drawn nor checked .* no request carried entries/,
+    /Logs were neither drawn nor checked .* unknown fields \(.*suffix/,
+  ],
+  'an unknown name for the commands': [
+    tutorial({ entry: ({ term, command }) => ({ term, msg: command }) }),
+    /Commands were not compared .* no entry had the field "command".*\(msg\)/,
+  ],
+  'the log fields inside an envelope': [
+    (body) => {
+      const { type, term, ...payload } = tutorial()(body) ?? body;
+      return type === 'append_entries' ? { type, term, payload } : { type, term, ...payload };
+    },
+    /Logs were neither drawn nor checked .* no append request had the field "entries".*\(payload\)/,
   ],
   'tuples with several integers': [
     tutorial({ entry: ({ term, command }) => [7, term, command] }),

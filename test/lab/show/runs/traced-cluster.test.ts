@@ -52,7 +52,7 @@ test('terms and logs inferred from messages match the persisted ones through fai
     new RegExp(`uncommitted entries of ${deposed} were replaced`),
   );
   const { coverage: _, ...invariants } = run.traced.invariants ?? {};
-  assert.deepEqual(invariants, { violations: [], warnings: [], isCourseFormat: true });
+  assert.deepEqual(invariants, { violations: [], warnings: [], format: 'course' });
 });
 
 test('the role and log of a restarted node are unknown until it sends a message', async () => {

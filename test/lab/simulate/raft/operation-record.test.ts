@@ -4,6 +4,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { LogEntry } from '../../../../src/lab/check/invariants/node-tracker.ts';
 import type { NumberedCommand } from '../../../../src/lab/model/workload/numbered-operation.ts';
+import { effectiveCommands } from '../../../../src/lab/simulate/raft/effective-commands.ts';
 import { OperationRecord } from '../../../../src/lab/simulate/raft/operation-record.ts';
 import type { SessionCommand } from '../../../../src/machine/session-command.ts';
 import { defaultSessionLimits } from '../../../../src/machine/sessions.ts';
@@ -53,10 +54,7 @@ type Entry = number | SessionCommand<NumberedCommand<number>>;
  * @param log the log entries. A number n is shorthand for operation n, a command that adds n
  */
 function check(log: readonly Entry[], events: readonly HistoryEvent[]): string {
-  const record = new OperationRecord<number, null, number>(() => new Sum(), {
-    ...defaultSessionLimits,
-    resultWeight: 100,
-  });
+  const record = new OperationRecord<number, null, number>(() => new Sum());
   const invoked = new Map<number, Parameters<typeof record.invoke>[2]>();
   for (const event of events) {
     if ('ask' in event) {
@@ -90,7 +88,12 @@ function check(log: readonly Entry[], events: readonly HistoryEvent[]): string {
     const command = typeof entry === 'number' ? addition(entry, at + 1) : entry;
     return { kind: 'command', index: asLogIndex(at + 1), term: asTerm(1), command, bytes: 1 };
   });
-  const checked = record.check([openSessionEntry, ...entries]);
+  const limits = { ...defaultSessionLimits, resultWeight: 100 };
+  const committed = [openSessionEntry, ...entries];
+  const checked = record.check(
+    effectiveCommands<NumberedCommand<number>>(committed, limits),
+    committed.length,
+  );
   return checked.verdict === 'valid' ? 'valid' : checked.rule;
 }
 

@@ -167,3 +167,7 @@ test('a saved plan that lacks the overload fields runs without overloads', async
   assert.equal((await simulate({ seed, plan: saved, faults })).traceHash, traceHash);
   assert.equal(drawPlan(seed, parseChanges(listChanges(saved))).faults.capacity, 0);
 });
+
+test('probes of a node that is lost for good back off until the cluster is idle', async () => {
+  assert.equal((await simulate({ seed: 17_100_090 })).violation, null);
+});

@@ -202,8 +202,15 @@ test('on a small laptop, the failure page opens on the last step with labelled m
       texts.some((text) => label.test(text)),
       `${label} in ${texts.join(' | ')}`,
     );
-  await page.click('#previous');
+  assert.ok(!(await page.evaluate<string>('document.body.innerText')).includes('`'));
+  assert.ok(
+    await page.evaluate(`!!document.querySelector('a[href*="12-"]')`),
+    'a link to the task',
+  );
+  await page.send('Input.dispatchKeyEvent', { type: 'keyDown', key: 'p', text: 'p' });
   await page.until(isShown(rows.length - 1));
+  await page.click('#previous');
+  await page.until(isShown(rows.length - 2));
   await page.click('#events button');
   await page.until(`${isShown(1)} && diagram.canvases.scene.view.fromMs <= 0`);
   assert.deepEqual(page.errors, []);

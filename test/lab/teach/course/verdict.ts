@@ -26,12 +26,26 @@ function assertTraceShowsRequests({ violation, trace }: Failure): void {
   assert.deepEqual(missing, [], violation.message);
 }
 
+/** Asserts that each response in a trace follows its request, or a remark that messages are omitted. */
+function assertTraceMarksOmissions({ violation, trace }: Failure): void {
+  const requests = new Set<string>();
+  for (const event of trace) {
+    if (event.kind === 'remark' && event.text.includes(' omitted')) return;
+    if (event.kind !== 'message') continue;
+    const { src, dest, body } = event.message;
+    requests.add(`${src} ${body['msg_id']}`);
+    if (body['in_reply_to'] === undefined || violation.rule.guide.startsWith('course/')) continue;
+    assert.ok(requests.has(`${dest} ${body['in_reply_to']}`), `${violation.message}: ${body.type}`);
+  }
+}
+
 /** Grades a program. Returns `passes`, or the first failure in the form `stage 2, grant-vote: expected …`. */
 export async function verdict(program: Program, checked: readonly Stage[]): Promise<string> {
   for (const stage of checked) {
     const failure = await stage.check(program);
     if (failure === null) continue;
     if (stage.number !== 12) assertTraceShowsRequests(failure);
+    assertTraceMarksOmissions(failure);
     return `stage ${stage.number}, ${failure.violation.message}`;
   }
   return 'passes';

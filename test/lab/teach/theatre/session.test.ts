@@ -253,7 +253,7 @@ test('a comment and the commands directly below it are one step, and a user’s 
   assert.match(roles(session), /n2 down/);
 });
 
-test('each step of a guided scenario has its own caption, and its expectations are put into words', () => {
+test('each step of a guided scenario has its own caption, and expectations that are put into words', () => {
   assert.equal(
     describeExpectation('n2 n5 log 1 3'),
     'n2, n5: the log has entries of the terms 1 3',
@@ -261,7 +261,11 @@ test('each step of a guided scenario has its own caption, and its expectations a
   assert.equal(describeExpectation('disk n1 vote n2'), 'n1 on disk: voted for n2');
   for (const { path, lines } of readScenarios().filter((it) => it.path.startsWith('guided/'))) {
     const expected = lines.flatMap(({ text }) => /^expect (?!broken)(.*)/.exec(text)?.[1] ?? []);
-    for (const { narration } of stepsOf(lines)) assert.notDeepEqual(narration, [], path);
+    for (const step of stepsOf(lines)) {
+      assert.notDeepEqual(step.narration, [], path);
+      const isAsserted = step.lines.some((at) => lines[at]?.step?.command === 'expect');
+      assert.ok(isAsserted, `${path}: no expectation supports "${step.narration}"`);
+    }
     for (const text of expected) assert.notEqual(describeExpectation(text), text, path);
   }
 });

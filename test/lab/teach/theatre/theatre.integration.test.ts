@@ -365,7 +365,7 @@ deepTest(
 );
 
 test(
-  'the theatre plays a pasted script up to its first error, and reports the line',
+  'the theatre reports the first error of a pasted script with its line, and stays where it was',
   { skip },
   () =>
     visit('', async (page) => {
@@ -379,7 +379,7 @@ test(
         `document.querySelector('dialog .note').textContent`,
       );
       assert.match(note, /^Line 3, "deliver nonsense": unknown message kind "nonsense"; known: /);
-      assert.equal(await page.evaluate(`document.querySelector('#count').textContent`), '2 / 4');
+      assert.equal(await page.evaluate(`document.querySelector('#count').textContent`), '1 / 10');
       await press(page, 'Escape');
     }),
 );
@@ -488,3 +488,89 @@ for (const figure of ['d', 'e']) {
       ),
   );
 }
+
+const laptop: Viewport = { width: 1366, height: 650, scheme: 'light' };
+const withLeader = 'script=cluster n1 n2 n3%0Aelect n1';
+
+/** Whether the first element that matches is where a click would hit it, without scrolling. */
+const isInSight = (page: Page, selector: string): Promise<boolean> =>
+  page.evaluate(`(() => {
+    const element = document.querySelector(${JSON.stringify(selector)});
+    const { left, top, width, height } = element.getBoundingClientRect();
+    return element.contains(document.elementFromPoint(left + width / 2, top + height / 2));
+  })()`);
+
+test('each press of Next completes the picture of the previous step', { skip }, () =>
+  visit(
+    'scenario=guided/figure-8-d.txt&step=5',
+    async (page) => {
+      for (let presses = 0; presses < 3; presses++) await press(page, 'ArrowRight');
+      const labels = await page.evaluate<string>(`document.querySelector('#logs').innerHTML`);
+      assert.match(labels, /data-node="n3"(?:(?!data-node).)*data-index="2"/s);
+    },
+    { isMoving: true },
+  ),
+);
+
+test('Propose keeps what is typed during an animation, and can be pressed twice', { skip }, () =>
+  visit(
+    withLeader,
+    async (page) => {
+      await page.click('[data-node="n1"]');
+      for (let presses = 0; presses < 2; presses++) await page.click(buttonOf('propose'));
+      await page.evaluate(`document.querySelector('${buttonOf('command')}').select()`);
+      await page.send('Input.insertText', { text: 'hel' });
+      await page.until(`document.getAnimations().length === 0`);
+      await page.evaluate(`document.querySelector('#do-tick').click()`);
+      await page.send('Input.insertText', { text: 'lo' });
+      await press(page, 'Enter');
+      assert.match(await exported(page), /propose n1 a\npropose n1 b\ntick\npropose n1 hello\n$/);
+    },
+    { isMoving: true },
+  ),
+);
+
+test('a mistyped script changes nothing, and Back returns from a scenario', { skip }, () =>
+  visit(withLeader, async (page) => {
+    await page.click('#do-tick');
+    const work = await exported(page);
+    await page.click('#do-share');
+    await page.evaluate(`document.querySelector('dialog textarea').value = 'cluster n1\\ntik'`);
+    await page.click(buttonOf('play-script'));
+    await page.until(`/Line 2/.test(document.querySelector('dialog .problem').textContent)`);
+    await press(page, 'Escape');
+    assert.equal(await exported(page), work);
+
+    await page.click('#do-choose');
+    await page.click('.guide');
+    await page.until(`document.title.startsWith('An election')`);
+    await page.click('#do-back');
+    await page.until(`document.title.startsWith('Free play')`);
+    assert.equal(await exported(page), work);
+  }),
+);
+
+test("on a laptop, the last caption and a selected node's actions are in sight", { skip }, () =>
+  visit(
+    'scenario=guided/election.txt&step=99',
+    async (page) => {
+      const card = await page.evaluate<string>(`document.querySelector('#card').textContent`);
+      assert.match(card, /regular heartbeats.*Now try it yourself/);
+      await page.click('#cluster-view [data-node="n1"]');
+      for (const key of ['Crash', 'Isolate', 'propose'])
+        assert.ok(await isInSight(page, buttonOf(key)), key);
+    },
+    { viewport: laptop },
+  ),
+);
+
+test('the logs of the theatre show the newest entries, and the names', { skip }, () =>
+  visit(
+    `${withLeader}%0Apropose n1 ${[...'abcdefghijklmnopqrstuvwxyz'].join(' ')}`,
+    async (page) => {
+      assert.ok(await isInSight(page, '#logs [data-index="27"]'));
+      assert.ok(await isInSight(page, '#logs [data-node="n1"] .log-node'));
+    },
+    { viewport: laptop },
+  ),
+);

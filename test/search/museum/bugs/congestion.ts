@@ -32,7 +32,7 @@ export const congestion: readonly SeededBug[] = [
     number: 196,
     title: 'failed campaigns do not back off',
     note: 'Every node without a leader keeps sending vote requests to all others at a constant rate.',
-    file: 'raft/pre-vote.ts',
+    file: 'raft/elections.ts',
     find: '  state.timers.campaigns++;\n',
     replace: '  state.timers.campaigns = 1;\n',
     caughtBy: { rules: 'timers/failed-campaigns-back-off' },
@@ -50,7 +50,7 @@ export const congestion: readonly SeededBug[] = [
     number: 198,
     title: 'a forwarded command is duplicated to probe a direct link',
     note: 'If the leader restarts between the copies, it rejects a command that is in its log.',
-    file: 'replica/relaying/relaying-transport.ts',
+    file: 'replica/relaying/router.ts',
     find: "kind !== 'forwardRequest' && ",
     replace: '',
     caughtBy: {

@@ -55,7 +55,7 @@ export const durability: readonly SeededBug[] = [
     title: 'entries are acknowledged after a failed fsync',
     note: 'The node halts, but it has already acknowledged data that is not durable.',
     seen: 'https://github.com/rostamlabs/rostam/issues/94',
-    file: 'replica/driver.ts',
+    file: 'replica/replica.ts',
     find: "      if (failure !== null) return this.step({ kind: 'storageFailed'",
     replace:
       '      if (failure !== null) for (const message of effect.messages) this.send(message);\n' +

@@ -97,7 +97,7 @@ export const elections: readonly SeededBug[] = [
     note: 'Its followers elect no other leader, and its clients wait. (Dissertation 6.2)',
     seen: 'https://github.com/databendlabs/openraft/pull/2083',
     file: 'raft/leadership.ts',
-    find: `  if (!hasRecentQuorum(state, leader)) {
+    find: `  if (state.settings.checkQuorum !== false && !hasRecentQuorum(state, leader)) {
     becomeFollower(state, null, 'quorumLost');
     expireElectionTimer(state);
     return;

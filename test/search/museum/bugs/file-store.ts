@@ -226,13 +226,13 @@ export const fileStore: readonly SeededBug[] = [
     note: 'It also removes the new entries.',
     file: 'persistence/log/log-record.ts',
     find: `  if (truncateFrom !== null) {
-    batch.add(codes.truncate, 8, (buffer, at) => writeU64(buffer, at, truncateFrom));
+    batch.add(codes.truncate, 8, (_, at, view) => writeU64(view, at, truncateFrom));
   }
   for (const entry of entries) addEntry(batch, entry, format);
 `,
     replace: `  for (const entry of entries) addEntry(batch, entry, format);
   if (truncateFrom !== null) {
-    batch.add(codes.truncate, 8, (buffer, at) => writeU64(buffer, at, truncateFrom));
+    batch.add(codes.truncate, 8, (_, at, view) => writeU64(view, at, truncateFrom));
   }
 `,
     caughtBy: { crashes: 'crash' },
@@ -245,13 +245,13 @@ export const fileStore: readonly SeededBug[] = [
     find: `  if (hardState !== null) addHardState(batch, hardState);
   if (installed !== null) addSnapshot(batch, 'snapshotInstalled', installed);
   if (truncateFrom !== null) {
-    batch.add(codes.truncate, 8, (buffer, at) => writeU64(buffer, at, truncateFrom));
+    batch.add(codes.truncate, 8, (_, at, view) => writeU64(view, at, truncateFrom));
   }
   for (const entry of entries) addEntry(batch, entry, format);
 `,
     replace: `  if (installed !== null) addSnapshot(batch, 'snapshotInstalled', installed);
   if (truncateFrom !== null) {
-    batch.add(codes.truncate, 8, (buffer, at) => writeU64(buffer, at, truncateFrom));
+    batch.add(codes.truncate, 8, (_, at, view) => writeU64(view, at, truncateFrom));
   }
   for (const entry of entries) addEntry(batch, entry, format);
   if (hardState !== null) addHardState(batch, hardState);

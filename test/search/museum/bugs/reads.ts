@@ -130,7 +130,7 @@ export const reads: readonly SeededBug[] = [
     number: 124,
     title: 'a message that was duplicated while it was relayed is delivered twice',
     note: 'One copy of a forwarded command may be rejected while the other takes effect.',
-    file: 'replica/relaying/relaying-transport.ts',
+    file: 'replica/relaying/router.ts',
     find: 'if (peer.seen.add(number)) this.#deliver(peer, payload);',
     replace: 'this.#deliver(peer, payload);',
     caughtBy: {

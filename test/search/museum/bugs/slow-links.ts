@@ -43,8 +43,8 @@ export const slowLinks: readonly SeededBug[] = [
     number: 163,
     title: 'a large command is forwarded again although the leader has it',
     note: 'A burst of commands causes several times its size in traffic.',
-    file: 'cluster/replica/cluster-dispatcher.ts',
-    find: 'if (!isLarge(request) ||',
+    file: 'cluster/replica/cluster-send-policy.ts',
+    find: 'if (!this.isLarge(request) ||',
     replace: 'if (request.bytes >= 0 ||',
     caughtBy: {
       stories: largeCommand(

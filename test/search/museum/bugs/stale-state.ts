@@ -20,7 +20,7 @@ export const staleState: readonly SeededBug[] = [
     number: 141,
     title: 'relayed messages of a restarted node are treated as duplicates',
     note: 'Every incarnation numbers its messages from 1, and the receivers have already seen those numbers.',
-    file: 'replica/relaying/relaying-transport.ts',
+    file: 'replica/relaying/router.ts',
     find: 'this.#nextNumber = incarnation * sequencesPerIncarnation;',
     replace: 'this.#nextNumber = 1;',
     caughtBy: {
@@ -140,8 +140,8 @@ export const staleState: readonly SeededBug[] = [
     title: 'a snapshot is saved after its replica has stopped',
     note: 'The next incarnation of the node may already be using the store.',
     file: 'replica/applier.ts',
-    find: '    this.#isStopped = true;\n    this.#snapshots.close();\n',
-    replace: '    this.#isStopped = true;\n',
+    find: '    this.#queue.isStopped = true;\n    this.#snapshots.close();\n',
+    replace: '    this.#queue.isStopped = true;\n',
     caughtBy: {
       stories: staleStateTest(
         'work pending when a replica stops changes neither its state machine nor its store',
@@ -152,8 +152,8 @@ export const staleState: readonly SeededBug[] = [
     number: 151,
     title: 'a state machine is restored after its replica has stopped',
     note: 'The store was still reading the snapshot.',
-    file: 'replica/applier.ts',
-    find: '    if (this.#isStopped) return;\n',
+    file: 'replica/work-queue.ts',
+    find: '    if (this.isStopped) return;\n',
     replace: '',
     caughtBy: {
       stories: staleStateTest(
@@ -261,8 +261,8 @@ export const staleState: readonly SeededBug[] = [
     title: 'a leader that stops waiting for a forwarded command reports that it had no effect',
     note: 'The command stays in the log, and the next leader commits it.',
     file: 'replica/forwarded-requests.ts',
-    find: "this.end(request, { kind: 'unknown', reason });",
-    replace: "this.end(request, { kind: 'refused', reason });",
+    find: "this.#end(request, { kind: 'unknown', reason });",
+    replace: "this.#end(request, { kind: 'refused', reason });",
     caughtBy: {
       stories: staleStateTest(
         'a leader that times out or stops reports a pending forwarded command as unknown',
@@ -295,7 +295,7 @@ export const staleState: readonly SeededBug[] = [
     number: 170,
     title: 'an administrative request gets the ID of a pending client request',
     note: 'Each gets the result of the other.',
-    file: 'replica/driver.ts',
+    file: 'replica/replica.ts',
     find: "this.step(input(this.#open({ kind: 'control', onOutcome })))",
     replace:
       "{\n      this.#nextRequestId = 1;\n      this.step(input(this.#open({ kind: 'control', onOutcome })));\n    }",
@@ -309,7 +309,7 @@ export const staleState: readonly SeededBug[] = [
     number: 171,
     title: 'a stopped transport continues to probe its peers',
     note: 'A probe was pending, and its timer still ran.',
-    file: 'replica/relaying/relaying-transport.ts',
+    file: 'replica/relaying/router.ts',
     find: '    this.#cancelTimeoutCheck?.();\n    this.#prober.stop();\n  }\n',
     replace: '  }\n',
     caughtBy: {

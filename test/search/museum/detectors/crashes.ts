@@ -15,7 +15,7 @@ export const crashes: Detector = {
     const names = only === undefined ? [] : [only];
     const { stdout, stderr, isSuccess, end } = await runNode(
       build,
-      ['dist/test/search/museum/inside/crashes.js', ...names],
+      ['test/search/museum/inside/crashes.ts', ...names],
       { cpuSeconds },
     );
     if (end !== null) return { by: end };

@@ -14,7 +14,7 @@ export const rules: Detector = {
     const paths = only === undefined ? [] : [`${only}.txt`];
     const { stdout, stderr, isSuccess, end } = await runNode(
       build,
-      ['dist/test/search/museum/inside/rules.js', ...paths],
+      ['test/search/museum/inside/rules.ts', ...paths],
       { cpuSeconds },
     );
     if (end !== null) return { by: end };

@@ -5,8 +5,12 @@ import { join } from 'node:path';
 import { runNode } from '../child.ts';
 import { type Build, type Detector, isIdentityFile, isServerFile } from '../detector.ts';
 
-/** The `crashes` detector runs these tests. */
-const excluded = 'persistence/file-store-crashes.integration.test.js';
+const excluded = [
+  // The `crashes` detector runs these tests.
+  'persistence/file-store-crashes.integration.test.ts',
+  // A build has no git history.
+  'machine/earlier-formats.integration.test.ts',
+];
 
 /** CPU time limits for one test and for all tests. Some tests use a real disk. */
 const cpuSeconds = 600;
@@ -32,14 +36,14 @@ function testsOf(
       const { stdout, stderr, isSuccess, end } = await runNode(
         build,
         [
-          '--test-reporter=./dist/test/search/museum/inside/first-failure.js',
+          '--test-reporter=./test/search/museum/inside/first-failure.ts',
           // A test may leave handles that keep the process alive.
           '--test-force-exit',
           ...(test === null ? [] : [`--test-name-pattern=^${RegExp.escape(test.name)}$`]),
-          'dist/test/search/museum/inside/unit-tests.js',
+          'test/search/museum/inside/unit-tests.ts',
           ...(test === null
             ? ordered.flatMap((path) => filesOf(build, path))
-            : [`${test.file}.js`]),
+            : [`${test.file}.ts`]),
         ],
         { cpuSeconds: test === null ? totalCpuSeconds : cpuSeconds },
       );
@@ -87,10 +91,10 @@ function parseTestId(testId: string): { file: string; name: string } {
 }
 
 function filesOf({ directory }: Build, testPath: string): string[] {
-  const path = join(directory, 'dist/test', testPath);
-  if (existsSync(`${path}.test.js`)) return [`${testPath}.test.js`];
+  const path = join(directory, 'test', testPath);
+  if (existsSync(`${path}.test.ts`)) return [`${testPath}.test.ts`];
   return readdirSync(path)
     .map((name) => `${testPath}/${name}`)
-    .filter((file) => file.endsWith('.test.js') && file !== excluded)
+    .filter((file) => file.endsWith('.test.ts') && !excluded.includes(file))
     .sort();
 }

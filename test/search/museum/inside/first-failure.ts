@@ -8,7 +8,7 @@ export default async function* firstFailure(
   for await (const event of events) {
     if (event.type !== 'test:fail' || event.data.nesting > 0) continue;
     const { file = '', name } = event.data;
-    yield `\nfailed: ${file.replace(/^.*?\/dist\/test\/|\.js$/g, '')}: ${name}\n`;
+    yield `\nfailed: ${file.replace(/^.*\/build-\d+\/test\/|\.ts$/g, '')}: ${name}\n`;
     process.exit(1);
   }
 }

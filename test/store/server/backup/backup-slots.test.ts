@@ -159,7 +159,7 @@ test('up to eight backup requests are queued, further requests are rejected, and
 test('a backup does not use up the disk space that the WAL needs', async (t) => {
   const directory = mkdtempSync(join(tmpdir(), 'raftwright-scratch-'));
   let bavail = 256_000;
-  t.mock.method(promises, 'statfs', async () => ({ bavail, blocks: 2_560_000, bsize: 4096 }));
+  t.mock.method(promises, 'statfs', async () => ({ bavail, blocks: 2_560_000, frsize: 4096 }));
   syncBuiltinESMExports();
   const scratch = asyncTempFile(directory, availableOnDisk);
   await scratch.write(Buffer.from('abc'), 0);

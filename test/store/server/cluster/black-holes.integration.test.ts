@@ -107,18 +107,21 @@ test('a follower behind a black hole reports a stall, causes no election, and re
   assert.ok(!replica.isStalled);
 });
 
-test('if every link is a black hole, small puts and reads resume after each large put', async () => {
-  const cluster = await bootstrap();
-  cluster.hosts.dropLargePackets(() => true);
-  // The handshake lists recent terms. After more elections, it no longer fits in one packet.
-  for (let count = 0; count < 3; count++) {
-    offer(cluster, cluster.byRole[0]);
-    await cluster.advance(60_000);
-    const [leader] = cluster.byRole;
-    await put(cluster, leader, 500, smallPut);
-    await cluster.call(500, leader, 'KV/Range', range, rangeResponse);
-  }
-});
+for (const size of [3, 5]) {
+  test(`if every link of ${size} members is a black hole, all serve small requests again after each large put`, async () => {
+    const cluster = await bootstrap({ size });
+    cluster.hosts.dropLargePackets(() => true);
+    // The handshake lists recent terms, and soon exceeds one packet.
+    for (let count = 0; count < 12; count++) {
+      offer(cluster, cluster.byRole[count % 3 === 2 ? 1 : 0] as Machine);
+      await cluster.advance(60_000);
+      for (const machine of cluster.machines) {
+        await put(cluster, machine, 500, smallPut);
+        await cluster.call(500, machine, 'KV/Range', range, rangeResponse);
+      }
+    }
+  });
+}
 
 for (const thin of ['all links', 'the links of one follower']) {
   test(`a put that needs half a minute on ${thin} causes no election and no stall`, async () => {

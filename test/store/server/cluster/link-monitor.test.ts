@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { ConnectionError } from '../../../../src/cluster/transport/index.ts';
+import { ConnectionError } from '../../../../src/common/connection-error.ts';
 import { ClusterSearch } from '../../../../src/store/server/cluster/cluster-search.ts';
 import { LinkMonitor } from '../../../../src/store/server/cluster/link-monitor.ts';
 import { parseMemberFlags } from '../../../../src/store/server/config/flags.ts';
@@ -12,7 +12,8 @@ const cause = new ConnectionError(
   'the connection was refused (connect ECONNREFUSED)',
 );
 const closedPort = { reason: cause.message, cause };
-const expired = { reason: 'the certificate of the caller has expired' };
+const expiry = new ConnectionError('expired', 'the certificate of the caller has expired');
+const expired = { reason: expiry.message, cause: expiry };
 
 /** Creates a link monitor that is connected to node b, whose member name is bert. */
 function setUp() {
@@ -59,8 +60,8 @@ test('the warning about an unreachable member clears when that member is removed
 
 test('a rejected peer connection is reported promptly, naming the member that needs fixing', async () => {
   const { clock, links, textOf } = setUp();
-  links.recordOutboundRejected('b', { kind: 'refused', ...expired });
-  links.recordDisconnected('b', { reason: 'not welcome' });
+  links.recordOutboundRejected('b', { kind: 'refused', reason: expired.reason });
+  links.recordDisconnected('b', { reason: 'not welcome', cause: expiry });
   await clock.advance(4000);
   assert.match(textOf('peer:bert'), /refuses this one.*renew --peer-cert-file of this member/);
 });
@@ -93,13 +94,16 @@ test('the warning about a peer that advertises a different address includes the 
   assert.match(textOf('peer:bert'), /member update b0b --peer-urls=http:\/\/10.0.0.9:2380/);
 });
 
-for (const [name, reason] of [
-  ['b', expired.reason],
-  ['new', 'new is no peer of a, which was not told its address'],
+for (const [name, cause] of [
+  ['b', expiry],
+  ['new', new ConnectionError('noPeer', 'new is no peer of a, which was not told its address')],
 ] as const) {
+  const reason = cause.message;
   test(`rejected inbound connections are reported only if they persist, and are not blamed on a member: ${reason}`, async () => {
     const { clock, links, lines } = setUp();
-    clock.every(2000, () => links.recordInboundRejected({ host: '10.0.0.7', name }, { reason }));
+    clock.every(2000, () =>
+      links.recordInboundRejected({ host: '10.0.0.7', name }, { reason, cause }),
+    );
     await clock.advance(name === 'b' ? 4000 : 9000);
     assert.equal(lines.length, 0);
     await clock.advance(100_000);

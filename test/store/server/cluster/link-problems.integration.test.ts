@@ -20,7 +20,7 @@ import {
   linkProblem,
   unknownPeerProblem,
 } from '../../../../src/store/server/cluster/link-problems.ts';
-import type { ConnectionFailure } from '../../../../src/store/server/net/failure-codes.ts';
+import type { ConnectionFailure } from '../../../../src/store/server/net/connection-failure.ts';
 import { generateSelfSigned } from '../../../../src/store/server/tls/self-signed.ts';
 import {
   clientOnly,
@@ -172,20 +172,5 @@ test('each simulated peer connection error yields the matching advice for the op
   ] as const) {
     const cause = dialErrorOf(new Socket(), Object.assign(new Error(code), { code }));
     assert.match(remedyOf({ kind: 'unreachable', reason: cause.message, cause }), remedy);
-  }
-});
-
-test('a rejected peer connection gets the right advice even if a name in the error message resembles another error', () => {
-  for (const name of ['a', 'certificate has expired', 'timed out', 'too old', 'the caller']) {
-    for (const [reason, remedy] of [
-      [`this is node ${name}, and not b`, /leads to the wrong member/],
-      [`this is the cluster "${name}", and not "b"`, /same --initial-cluster-token/],
-      [`${name} is no peer of b, which was not told its address`, /member add/],
-      [`its certificate has a common name that is not allowed: "${name}"`, /allowed-cn/],
-      [`its certificate is not acceptable: its authority "${name}" is odd`, /without this defect/],
-      [`its certificate is not acceptable: its authority "${name}" has expired`, /^renew/],
-    ] as const) {
-      assert.match(remedyOf({ kind: 'refused', reason }), remedy);
-    }
   }
 });

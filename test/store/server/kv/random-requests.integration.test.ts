@@ -10,7 +10,12 @@ import * as api from '../../../../src/store/api/kv.ts';
 import { leaseGrantRequest, leaseRequest } from '../../../../src/store/api/lease.ts';
 import { type AccessControl, permissionTypes } from '../../../../src/store/mvcc/access.ts';
 import { isInOrder } from '../../../../src/store/mvcc/ranges.ts';
-import { type Operation, RefusedRequest } from '../../../../src/store/mvcc/requests.ts';
+import {
+  type Operation,
+  RefusedRequest,
+  sortOrders,
+  sortTargets,
+} from '../../../../src/store/mvcc/requests.ts';
 import { stepByStep } from '../../../../src/store/mvcc/steps.ts';
 import type { Method, StreamCall } from '../../../../src/store/rpc/grpc/server.ts';
 import { unlimitedAccount } from '../../../../src/store/rpc/memory-shares.ts';
@@ -189,15 +194,36 @@ async function run(seed: number, machine: StoreMachine): Promise<void> {
         : apiError('permissionDenied').message;
       assert.deepEqual(await service.callOperation(operation), expected, at);
       const { requestRange } = operation;
-      if (requestRange !== undefined && isInOrder(requestRange))
-        assert.deepEqual(
-          await service.call('RangeStream', requestRange),
-          expected,
-          `${at}, streamed`,
-        );
+      if (requestRange === undefined || !isInOrder(requestRange)) continue;
+      assert.deepEqual(
+        await service.call('RangeStream', requestRange),
+        requestRange.keysOnly ? withoutLeases(expected) : expected,
+        `${at}, streamed`,
+      );
     }
   }
 }
+
+function withoutLeases(response: unknown): unknown {
+  if (typeof response === 'string') return response;
+  const { kvs, ...rest } = response as api.RangeResponse;
+  return { ...rest, kvs: kvs.map((kv) => ({ ...kv, lease: 0n })) };
+}
+
+test('RangeStream refuses what etcd 3.7 refuses, with the same messages', async () => {
+  const service = new Service(new MachineInMemory());
+  for (const key of ['b', 'a']) await service.call('Put', { key });
+  const stream = (fields: object): Promise<unknown> =>
+    service.call('RangeStream', { key: 'a', rangeEnd: 'z', ...fields });
+  const { mod } = sortTargets;
+  const { ascend, descend } = sortOrders;
+  const sorted = 'RangeStream does not support custom sort orders';
+  assert.equal(await stream({ sortOrder: descend, minModRevision: 1 }), sorted);
+  assert.equal(await stream({ sortOrder: ascend, sortTarget: mod }), sorted);
+  const filtered = 'RangeStream does not support revision filters';
+  assert.equal(await stream({ sortTarget: mod, maxCreateRevision: 1 }), filtered);
+  assert.deepEqual(await stream({ sortTarget: mod }), await stream({ sortOrder: ascend }));
+});
 
 test('random KV requests get the same responses as from a reference model', async () => {
   for (let seed = 1; seed <= (isDeep ? 100 : 2); seed++) await run(seed, new MachineInMemory());

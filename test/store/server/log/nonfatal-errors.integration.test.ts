@@ -43,10 +43,10 @@ test('a member keeps serving if its log output is full or has no reader, or its 
 });
 
 test('a stalled log reader does not block logging, and later gets the number of lost lines', async () => {
-  const logger = new URL('../../../../src/store/server/log/logger.js', import.meta.url);
+  const logger = new URL('../../../../src/store/server/log/logger.ts', import.meta.url);
   const script = `
     const { createLog } = await import('${logger}');
-    const { openLogOutputs } = await import('${new URL('log-outputs.js', logger)}');
+    const { openLogOutputs } = await import('${new URL('log-outputs.ts', logger)}');
     const log = createLog('info', await openLogOutputs({ logOutputs: ['stderr'], logFormat: 'json' }));
     for (let at = 0; at < 20000; at++) log('info', 'x'.repeat(200));
     console.log('done');
@@ -68,7 +68,7 @@ test('stderr redirected to a file still gets log lines while the thread pool is 
   const cwd = mkdtempSync(join(tmpdir(), 'raftwright-stderr-'));
   t.after(() => rmSync(cwd, { recursive: true }));
   execFileSync('mkfifo', ['pipe'], { cwd });
-  const outputs = new URL('../../../../src/store/server/log/log-outputs.js', import.meta.url);
+  const outputs = new URL('../../../../src/store/server/log/log-outputs.ts', import.meta.url);
   const script = `
     import { open } from 'node:fs/promises';
     import { openLogOutputs } from '${outputs}';

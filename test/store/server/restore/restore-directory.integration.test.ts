@@ -159,7 +159,7 @@ test('restore orders manual backups by revision, and assigns them to a cluster b
 test('a restore aborts before it fills the disk, and does not try an older backup', async (t) => {
   const directory = new BackupDirectory();
   await directory.addScheduled('a', 1, 2);
-  t.mock.method(fs, 'statfsSync', () => ({ bsize: 4096, blocks: 256_000, bavail: 2560 }));
+  t.mock.method(fs, 'statfsSync', () => ({ frsize: 4096, blocks: 256_000, bavail: 2560 }));
   syncBuiltinESMExports();
   await assert.rejects(directory.restore(), /is too full: it needs at least 42 MB/);
   t.mock.restoreAll();

@@ -51,7 +51,7 @@ async function nearlyFullLog() {
     ...realHost,
     files: { ...realHost.files, createDirectory: async () => {} },
     disk: () => small.disk,
-    statfs: async () => ({ bsize: 1, blocks: 12 * segmentBytes, bavail: small.freeBytes() }),
+    statfs: async () => ({ frsize: 1, blocks: 12 * segmentBytes, bavail: small.freeBytes() }),
   };
   const flags = { dataDir: 'data', walDir: null, thresholds, skipsFsync: false };
   const { log: volume } = await openVolumes(flags, host, () => undefined);

@@ -50,13 +50,13 @@ export class SmallDisk {
   }
 
   get freeBytes(): number {
-    const { bavail, bsize } = statfsSync(this.path);
-    return bavail * bsize;
+    const { bavail, frsize } = statfsSync(this.path);
+    return bavail * frsize;
   }
 
   get usedBytes(): number {
-    const { blocks, bfree, bsize } = statfsSync(this.path);
-    return (blocks - bfree) * bsize;
+    const { blocks, bfree, frsize } = statfsSync(this.path);
+    return (blocks - bfree) * frsize;
   }
 
   async resize(bytes: number): Promise<void> {

@@ -16,7 +16,7 @@ import { Writers } from '../writers.ts';
 import { noSpace, type SystemCall, systemCalls } from './errors.ts';
 import { Injection, skip } from './injection.ts';
 
-const program = fileURLToPath(new URL('busy-member.js', import.meta.url));
+const program = fileURLToPath(new URL('busy-member.ts', import.meta.url));
 
 /** How long a fault lasts after its first error, in milliseconds. */
 const faultDurationMs = 300;

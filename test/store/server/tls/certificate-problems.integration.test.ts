@@ -1,6 +1,7 @@
 /** The diagnosis of a member's own certificates, at startup and in `restore --dry-run`. */
 
 import assert from 'node:assert/strict';
+import { generateKeyPairSync } from 'node:crypto';
 import { existsSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -65,6 +66,15 @@ test('the certificate self-check reports keys that Go supports and Node.js does 
     diagnose('peer', encipherOnly, '--tls-max-version=TLS1.2'),
     /^fatal.*lacks digitalSignature/,
   );
+});
+
+test('the certificate self-check warns that Go clients cannot use a certificate that is signed with ML-DSA', () => {
+  const keys = generateKeyPairSync('ml-dsa-44');
+  assert.equal(diagnose('client', signedByRoot({ keys })), '');
+  const ca = issueCa(null, { keys });
+  const chain = { presented: [leaf(ca)] as const, trusted: [ca] };
+  assert.match(diagnose('client', chain), /^warning.*signed with ML-DSA/);
+  assert.equal(diagnose('peer', chain), '');
 });
 
 test("the certificate self-check applies the member's own allowed names and revocation list", () => {

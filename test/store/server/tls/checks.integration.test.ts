@@ -357,7 +357,7 @@ test("with SRV discovery and no CA file, a member's certificate must also name t
     await once(socket, 'secureConnect');
     const rejection = verifier.ofCalled(socket, host);
     socket.destroy();
-    return rejection;
+    return rejection && String(rejection);
   };
   assert.equal(await rejectionWith('eu.db.example'), null);
   assert.match(`${await rejectionWith('other.example')}`, /is not for the host other\.example/);

@@ -105,8 +105,7 @@ function recordCompletion(
       const { process, key, offset } = operation;
       if (offset === undefined) break;
       present.raise(key, offset, position);
-      const clientOffsets = sentBy.get(process) ?? new HighestOffsets();
-      sentBy.set(process, clientOffsets);
+      const clientOffsets = sentBy.getOrInsertComputed(process, () => new HighestOffsets());
       clientOffsets.raise(key, offset, position);
       break;
     }
@@ -196,8 +195,10 @@ function checkCommitted(operations: readonly KafkaOperation[], findings: KafkaFi
   for (const operation of operations) {
     if (operation.f !== 'commit' || operation.outcome === 'fail') continue;
     for (const [key, offset] of operation.offsets) {
-      const ranksByOffset = firstCommitRanks.get(key) ?? new Map<number, number>();
-      firstCommitRanks.set(key, ranksByOffset);
+      const ranksByOffset = firstCommitRanks.getOrInsertComputed(
+        key,
+        () => new Map<number, number>(),
+      );
       const { rank } = operation.invoked;
       ranksByOffset.set(offset, Math.min(rank, ranksByOffset.get(offset) ?? rank));
     }

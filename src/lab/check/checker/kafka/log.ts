@@ -28,11 +28,12 @@ export class KeyLog {
   }
 
   record({ offset, message }: Placed, operation: number, isPoll: boolean): void {
-    const sightings = this.#byOffset.get(offset) ?? [];
-    this.#byOffset.set(offset, sightings);
+    const sightings = this.#byOffset.getOrInsert(offset, []);
     if (sightings.every((it) => it.message !== message)) sightings.push({ message, operation });
-    const offsets = this.#offsetsByMessage.get(message) ?? new Map<number, number>();
-    this.#offsetsByMessage.set(message, offsets);
+    const offsets = this.#offsetsByMessage.getOrInsertComputed(
+      message,
+      () => new Map<number, number>(),
+    );
     if (!offsets.has(offset)) offsets.set(offset, operation);
     this.#sorted = undefined;
     if (!isPoll) return;
@@ -93,8 +94,7 @@ export class KeyLog {
 export function logsOf(operations: readonly KafkaOperation[]): ReadonlyMap<string, KeyLog> {
   const logs = new Map<string, KeyLog>();
   const logOf = (key: string): KeyLog => {
-    const log = logs.get(key) ?? new KeyLog(key);
-    logs.set(key, log);
+    const log = logs.getOrInsertComputed(key, () => new KeyLog(key));
     return log;
   };
   for (const [position, operation] of operations.entries()) {

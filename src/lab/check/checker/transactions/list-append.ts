@@ -99,8 +99,7 @@ export class ListHistory {
 
   #recordRead(reader: number, key: string, elements: ListRead): void {
     const read = { reader, elements };
-    const reads = this.#keys.get(key) ?? { key, reads: [], longest: read };
-    this.#keys.set(key, reads);
+    const reads = this.#keys.getOrInsertComputed(key, () => ({ key, reads: [], longest: read }));
     reads.reads.push(read);
     if (elements.length > reads.longest.elements.length) reads.longest = read;
     const writers = this.#writers.get(key);
@@ -152,8 +151,10 @@ export class ListHistory {
     for (const [transaction, { outcome, operations }] of this.#transactions.entries()) {
       if (outcome !== 'ok') continue;
       for (const [key, length] of this.#updatesOf(operations)) {
-        const updatersByLength = updates.get(key) ?? new Map<number, number[]>();
-        updates.set(key, updatersByLength);
+        const updatersByLength = updates.getOrInsertComputed(
+          key,
+          () => new Map<number, number[]>(),
+        );
         addToGroup(updatersByLength, length, transaction);
       }
     }

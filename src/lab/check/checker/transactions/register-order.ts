@@ -91,8 +91,7 @@ function newEdges(
   if (added.length === 0) return added;
   const seen = new Map<string | null, Set<string | null>>();
   const isNew = ({ before, after }: VersionEdge): boolean => {
-    const later = seen.get(before) ?? new Set();
-    seen.set(before, later);
+    const later = seen.getOrInsertComputed(before, () => new Set());
     const { size } = later;
     return later.add(after).size > size;
   };

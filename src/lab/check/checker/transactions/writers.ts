@@ -25,8 +25,7 @@ export function writersOf(transactions: readonly Transaction<unknown>[]): Writer
     for (const operation of [...operations].reverse()) {
       if (operation.kind === 'read') continue;
       const { key, value } = operation;
-      const keyWriters = writers.get(key) ?? new Map<string, Writer>();
-      writers.set(key, keyWriters);
+      const keyWriters = writers.getOrInsertComputed(key, () => new Map<string, Writer>());
       if (keyWriters.has(value)) {
         throw new MalformedHistory(
           invoked.line,

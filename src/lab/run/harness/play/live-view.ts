@@ -80,18 +80,25 @@ export function liveView(
   };
 }
 
-/** Names the nodes that a request needed, if they were killed or paused when it was sent. */
+/** Says if the faults left a request's node without a majority when it was sent. */
 function explainFailure(
   { node, timeMs }: Invocation,
   nodes: readonly string[],
   faultPeriods: readonly FaultPeriod[],
 ): string | null {
-  const conditions = faultPeriods.findLast(({ fromMs }) => fromMs <= timeMs)?.conditions;
+  const { conditions, grudge } = faultPeriods.findLast(({ fromMs }) => fromMs <= timeMs) ?? {};
   const running = nodes.filter((it) => (conditions?.get(it) ?? 'up') === 'up');
   const needed = Math.floor(nodes.length / 2) + 1;
   if (!running.includes(node)) return `${node} was not running.`;
-  if (running.length >= needed) return null;
-  return `Running nodes: ${running.length} of ${nodes.length}, but ${needed} are needed.`;
+  if (running.length < needed)
+    return `Running nodes: ${running.length} of ${nodes.length}, but ${needed} are needed.`;
+  // Iterating a set also visits the members that are added meanwhile.
+  const connected = new Set([node]);
+  for (const from of connected)
+    for (const to of running)
+      if (!grudge?.get(to)?.has(from) || !grudge.get(from)?.has(to)) connected.add(to);
+  if (connected.size >= needed) return null;
+  return `Nodes on the side of ${node}: ${connected.size} of ${nodes.length} (${[...connected].sort().join(', ')}), but ${needed} are needed.`;
 }
 
 function sampledHistory(

@@ -4,10 +4,11 @@
  */
 
 import { once } from 'node:events';
-import { createServer, type IncomingMessage } from 'node:http';
+import type { IncomingMessage } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { text } from 'node:stream/consumers';
 import { messageOf } from '../../../../common/message-of.ts';
+import { http } from '../../../../common/node-http.ts';
 import type { PlayState } from '../../../show/pages/play/protocol.ts';
 import { RejectedAction } from './actions.ts';
 
@@ -36,20 +37,23 @@ const requestTimeoutMs = 10_000;
 
 /** Listens on a free port of 127.0.0.1. */
 export async function servePlay(site: PlaySite): Promise<PlayServer> {
-  const server = createServer({ requestTimeout: requestTimeoutMs }, async (request, response) => {
-    const [status, body, type = 'text/plain'] = await route(site, request).catch(
-      (error): Reply => [error instanceof RejectedAction ? 400 : 500, messageOf(error)],
-    );
-    response.writeHead(status, {
-      'Content-Type': `${type}; charset=utf-8`,
-      'Cache-Control': 'no-store',
-      'X-Content-Type-Options': 'nosniff',
-      'Cross-Origin-Resource-Policy': 'same-origin',
-      'Content-Security-Policy': "frame-ancestors 'none'",
-      ...(status >= 400 && { Connection: 'close' }),
-    });
-    response.end(body);
-  });
+  const server = http.createServer(
+    { requestTimeout: requestTimeoutMs },
+    async (request, response) => {
+      const [status, body, type = 'text/plain'] = await route(site, request).catch(
+        (error): Reply => [error instanceof RejectedAction ? 400 : 500, messageOf(error)],
+      );
+      response.writeHead(status, {
+        'Content-Type': `${type}; charset=utf-8`,
+        'Cache-Control': 'no-store',
+        'X-Content-Type-Options': 'nosniff',
+        'Cross-Origin-Resource-Policy': 'same-origin',
+        'Content-Security-Policy': "frame-ancestors 'none'",
+        ...(status >= 400 && { Connection: 'close' }),
+      });
+      response.end(body);
+    },
+  );
   server.maxConnections = maxConnections;
   await once(server.listen(0, '127.0.0.1'), 'listening');
   return {

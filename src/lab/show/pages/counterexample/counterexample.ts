@@ -6,6 +6,7 @@
 import { escapeHtml } from '../../../../observe/pages/html.ts';
 import { renderPage } from '../../../../observe/pages/page.ts';
 import { plural } from '../../../model/counts.ts';
+import { describeProcess } from '../../../model/workload/manual-process.ts';
 import { formatTime } from '../report/formatting.ts';
 import type {
   CounterexampleInput,
@@ -35,7 +36,7 @@ export function renderCounterexample(input: CounterexampleInput): string {
   return renderPage({
     title: `${title}: counterexample`,
     style: counterexampleStyle,
-    script: new URL('../browser/counterexample.js', import.meta.url),
+    script: 'counterexample',
     body: [
       `<nav class="pages">${others.join('')}<a href="counterexample.html" aria-current="page">counterexample</a></nav>`,
       `<h1>${escapeHtml(title)} <span class="verdict invalid">not linearizable</span></h1>`,
@@ -104,7 +105,7 @@ function table(operations: readonly ShownOperation[], diagram: string | null): s
       : linearizationPosition === null
         ? 'not needed in this order'
         : `register holds ${valueAfter ?? ''}`;
-    return `<tr${isImpossible ? ' class="impossible"' : ''}><th scope="row">${isImpossible ? '✗' : (linearizationPosition ?? '')}</th><td class="text">${escapeHtml(label)}</td><td class="text">process ${escapeHtml(process)}</td><td class="text">${escapeHtml(node)}</td><td>${link}</td><td>${it.completedRank === null ? 'open' : time(completedMs)}</td><td class="text">${escapeHtml(effect)}</td></tr>`;
+    return `<tr${isImpossible ? ' class="impossible"' : ''}><th scope="row">${isImpossible ? '✗' : (linearizationPosition ?? '')}</th><td class="text">${escapeHtml(label)}</td><td class="text">${escapeHtml(describeProcess(process))}</td><td class="text">${escapeHtml(node)}</td><td>${link}</td><td>${it.completedRank === null ? 'open' : time(completedMs)}</td><td class="text">${escapeHtml(effect)}</td></tr>`;
   });
   return `<div class="scroll"><table>
 <thead><tr><th>order</th><th class="text">operation</th><th class="text">process</th><th class="text">node</th><th>invoked</th><th>completed</th><th class="text">effect</th></tr></thead>

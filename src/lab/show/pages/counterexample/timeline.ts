@@ -6,6 +6,7 @@
 
 import { truncate } from '../../../../observe/pages/format.ts';
 import { escapeHtml } from '../../../../observe/pages/html.ts';
+import { describeProcess } from '../../../model/workload/manual-process.ts';
 import { formatTime } from '../report/formatting.ts';
 import type { NonLinearizableKey, ShownOperation } from './input.ts';
 
@@ -41,7 +42,7 @@ export function timeline(invalidKey: NonLinearizableKey, diagram: string | null)
     const y = top + row * rowHeight;
     const node = operations.find((it) => it.process === process)?.node ?? '';
     const viaText = node === '' ? '' : `<tspan class="soft"> via ${escapeHtml(node)}</tspan>`;
-    return `<line class="lane" x1="${left - 8}" x2="${width}" y1="${y + 40}" y2="${y + 40}"/><text class="who" x="0" y="${y + 40}">process ${escapeHtml(process)}${viaText}</text>`;
+    return `<line class="lane" x1="${left - 8}" x2="${width}" y1="${y + 40}" y2="${y + 40}"/><text class="who" x="0" y="${y + 40}">${escapeHtml(describeProcess(process))}${viaText}</text>`;
   });
   for (const [at, operation] of operations.entries()) {
     const y = top + rows.indexOf(operation.process) * rowHeight;
@@ -132,7 +133,7 @@ function tipOf(operation: ShownOperation): string {
     linearizationPosition,
     valueAfter,
   } = operation;
-  const lines = [`process ${process}${node === '' ? '' : ` via ${node}`}: ${label}`];
+  const lines = [`${describeProcess(process)}${node === '' ? '' : ` via ${node}`}: ${label}`];
   if (invokedMs !== null) {
     const to =
       completedMs === null ? 'without a definite response' : `to ${formatTime(completedMs)}`;

@@ -1,7 +1,7 @@
 /**
  * Turns network events into arrows: each message is sent once, and received or lost. A `bundle`
  * is split into its messages, and a `relay` is shown as the message that it carries. Their
- * formats are in src/maelstrom/transport/peer-packets.ts.
+ * formats are in src/maelstrom/transport/envelope.ts.
  */
 
 import type { Body } from './bodies.ts';
@@ -47,8 +47,8 @@ export class NetworkArrows {
       return;
     }
     const packet = this.#packet++;
-    const arrows = partsOf(body).map((part): Arrow => {
-      const { origin, message } = unwrap(part);
+    const { origin, envelope, relay } = unwrap(body);
+    const arrows = partsOf(envelope).map((part): Arrow => {
       return {
         sentUs,
         endUs: null,
@@ -57,7 +57,7 @@ export class NetworkArrows {
         to: receiver,
         origin: origin === null ? null : this.#laneOf(origin),
         packet,
-        body: message,
+        body: relay === undefined ? part : { ...part, relay },
         forget: () => this.#packets.delete(id),
       };
     });
@@ -87,12 +87,16 @@ function partsOf(body: Body): readonly Body[] {
   return parts.every(isBody) ? parts : [body];
 }
 
-function unwrap(body: Body): { readonly origin: string | null; readonly message: Body } {
+function unwrap(body: Body): {
+  readonly origin: string | null;
+  readonly envelope: Body;
+  readonly relay?: object;
+} {
   const { type, message, origin, number, path } = body;
   if (type !== 'relay' || typeof origin !== 'string' || !isBody(message)) {
-    return { origin: null, message: body };
+    return { origin: null, envelope: body };
   }
-  return { origin, message: { ...message, relay: { number, path } } };
+  return { origin, envelope: message, relay: { number, path } };
 }
 
 function isBody(value: unknown): value is Body {

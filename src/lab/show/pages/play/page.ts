@@ -127,7 +127,7 @@ ${requestForm(nodes)}
     title: 'Play · raftwright',
     body,
     style,
-    script: new URL('../browser/play.js', import.meta.url),
+    script: 'play',
     data: { guide: renderGuide() } satisfies PlayData,
     isLive: true,
   });

@@ -24,7 +24,7 @@ export function renderReport(input: ReportInput): string {
   return renderPage({
     title: `${title}: ${verdict}`,
     style: reportStyle,
-    script: new URL('../browser/report.js', import.meta.url),
+    script: 'report',
     data: reportData(input, shown),
     body: [
       navigation(input.links),

@@ -47,8 +47,7 @@ export class ConditionSpans {
   }
 
   #begin(node: string, condition: Condition, fromMs: number, text: string): void {
-    const open = this.#open.get(node) ?? new Map();
-    this.#open.set(node, open);
+    const open = this.#open.getOrInsertComputed(node, () => new Map());
     if (!open.has(condition)) open.set(condition, { fromMs, text });
   }
 

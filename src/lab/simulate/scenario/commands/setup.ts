@@ -19,10 +19,10 @@ function parseValue(name: string, value: string): unknown {
 /** Parses Raft settings such as `priority=3`, `electionTimeoutTicks=10..20` and `leaseReads=true`. */
 function parseSettings(words: readonly string[], base: Settings): Settings {
   const settings: { [name: string]: unknown } = { ...base };
+  const known = [...Object.keys(scenarioSettings), 'preVote', 'checkQuorum'];
   for (const word of words) {
     const [name = '', value = ''] = word.split('=');
-    const known = Object.keys(scenarioSettings).join(' ');
-    ensure(Object.hasOwn(settings, name), `unknown setting "${name}"; known: seed ${known}`);
+    ensure(known.includes(name), `unknown setting "${name}"; known: seed ${known.join(' ')}`);
     settings[name] = parseValue(name, value);
   }
   const checked: Settings = { ...base, ...settings };

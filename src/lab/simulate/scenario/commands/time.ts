@@ -63,6 +63,15 @@ export const time: Commands = {
       return undefined;
     },
   },
+  late: {
+    usage: 'late NODE COUNT',
+    description:
+      'Gives the node one tick that is COUNT ticks late, as after a stall of its process.',
+    run({ world }, words) {
+      takeNode(world, words).step({ kind: 'tick', lateTicks: words.count('COUNT') });
+      return undefined;
+    },
+  },
   run: {
     usage: 'run [NODE...] COUNT',
     description: 'Like `tick`, but delivers all in-flight messages after each tick.',

@@ -51,7 +51,7 @@ async function campaignsAtRandomTimes(fixture: Fixture): Promise<void> {
     if (timeouts.length === maxElections) {
       const expected = 'timeouts from a range of 100 ms or more';
       const actual = `the timeouts of ${maxElections - 1} elections in a row differed by at most ${spreadMs()} ms`;
-      fixture.checker.fail(rules.randomTimeouts, expected, actual, 'n2');
+      fixture.checker.fail(rules.randomTimeouts, expected, actual);
     }
     timeouts.push(await nextTimeoutMs(fixture));
   }
@@ -73,7 +73,7 @@ async function timeoutsDifferBetweenNodes(fixture: Fixture): Promise<void> {
   }
   if (differs) return;
   const actual = `both processes began ${maxElections} elections at exactly the same times`;
-  fixture.checker.fail(rules.randomTimeouts, 'different timeouts on different nodes', actual, 'n2');
+  fixture.checker.fail(rules.randomTimeouts, 'different timeouts on different nodes', actual);
 }
 
 async function votesForItself(fixture: Fixture): Promise<void> {

@@ -196,12 +196,7 @@ async function expectHeartbeats(fixture: Fixture, term: number, startMs: number)
   const peer = findOverduePeer();
   if (peer === undefined) return;
   const expected = `AppendEntries for ${peer.name} every 100 ms`;
-  fixture.checker.fail(
-    rules.sendHeartbeats,
-    expected,
-    `none was sent for ${silenceMs(peer)} ms`,
-    peer.name,
-  );
+  fixture.checker.fail(rules.sendHeartbeats, expected, `none was sent for ${silenceMs(peer)} ms`);
 }
 
 async function stepsDown(fixture: Fixture): Promise<void> {

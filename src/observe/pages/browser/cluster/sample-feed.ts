@@ -20,6 +20,8 @@ export class SampleFeed {
   #servingNode = '';
   /** The number of failed requests. Each failure moves polling to the next node, starting from this page's server. */
   #failures = 0;
+  /** For each node, the recent times at which it was found paused. A later kill leaves no other trace of a pause. */
+  readonly pausedAt: Map<string, number[]> = new Map();
 
   /** The header of the last response. */
   get head(): ClusterResponseHeader | null {
@@ -76,6 +78,10 @@ export class SampleFeed {
       this.#servingNode = head.servedBy;
     }
     this.#head = head;
+    for (const { node, reach } of head.members) {
+      const recent = (this.pausedAt.get(node) ?? []).filter((ms) => ms > head.nowMs - retentionMs);
+      this.pausedAt.set(node, reach === 'paused' ? [...recent, head.nowMs] : recent);
+    }
     this.#add(lines.flatMap((line) => (line === '' ? [] : (parseSample(line) ?? []))));
     this.#prune(head.nowMs - retentionMs);
   }

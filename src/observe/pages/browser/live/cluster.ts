@@ -47,7 +47,8 @@ function linkShapes(status: LiveStatus, self: MemberPosition, other: MemberPosit
     'data-tip': peerTip(status, peer),
   });
   const behind = status.marks.lastIndex - peer.matchIndex;
-  if (behind <= 0) return [link];
+  // A new leader starts at match index 0, which is not a position of the follower.
+  if (behind <= 0 || (peer.matchIndex === 0 && peer.mode === 'probe')) return [link];
   const label = `−${formatCount(behind)}`;
   const [x, y] = [0.4 * self.x + 0.6 * other.x, 0.4 * self.y + 0.6 * other.y];
   return [link, shape('text', { x, y: y + 4, 'text-anchor': 'middle', ...halo }, label)];

@@ -47,7 +47,9 @@ export class LanesPlot implements Plot {
     const yOf = (row: number): number =>
       brush.top + row * laneHeight + (laneHeight - barHeight) / 2;
     for (const [row, name] of this.#faultRows.entries()) {
-      brush.label(name === 'other-fault' ? 'other' : name, yOf(row) + barHeight / 2);
+      const kinds = this.#faults.map(({ kind }) => kind).filter((it) => faultClass(it) === name);
+      const [kind = name, other] = new Set(kinds);
+      brush.label(other === undefined ? kind : 'faults', yOf(row) + barHeight / 2);
       brush.clipped(() => this.#faultRow(brush, name, yOf(row)));
     }
     for (const [at, lane] of this.#lanes.entries()) {

@@ -45,7 +45,7 @@ async function grade(
 ): Promise<void> {
   const rest = mutants.values();
   const work = async (): Promise<void> => {
-    const thread = new Worker(new URL('grader-thread.js', import.meta.url), { workerData: file });
+    const thread = new Worker(new URL('grader-thread.ts', import.meta.url), { workerData: file });
     for (const mutant of rest) {
       thread.postMessage(mutant.source);
       const [verdict] = await once(thread, 'message').catch((cause) => {

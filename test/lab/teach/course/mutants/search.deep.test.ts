@@ -8,7 +8,7 @@ import { deepTest } from '../../../../support/tiers.ts';
 for (const file of ['raft.ts', 'raft.py']) {
   deepTest(`only the mutants of ${file} listed as harmless pass the grader`, async (t) => {
     const { status, stdout, stderr } = await run(process.execPath, [
-      repositoryFile('dist/test/lab/teach/course/mutants/run.js'),
+      repositoryFile('test/lab/teach/course/mutants/run.ts'),
       ...['--solution', file, '--jobs', `${Math.min(availableParallelism(), 8)}`],
     ]);
     assert.equal(status, 0, stdout + stderr);

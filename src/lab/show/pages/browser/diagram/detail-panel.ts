@@ -180,7 +180,7 @@ export class DetailPanel {
     if (lanes.every((milestones) => milestones.every(({ atMs }) => atMs === null))) {
       this.#text(
         'p',
-        'No node has this entry in the trace. Either the log is shorter, or the trace was not recorded at level "full".',
+        'No node has this entry in the trace. Either the log is shorter, or the trace has no logs. To record those of raftwright’s node, give raftwright test the flag --trace FILE.',
         'soft',
       );
       return;

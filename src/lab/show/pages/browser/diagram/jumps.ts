@@ -45,7 +45,11 @@ export function jumpsOf(model: Model): readonly JumpCategory[] {
     lost.push({ atMs: messages.sentMs[message] ?? 0, selection: { kind: 'message', message } });
   }
   const jumps: readonly (readonly [string, string, readonly JumpTarget[]])[] = [
-    ['failure', 'failures', [...markStops('broken', 'halt'), ...operationStops('info', 'open')]],
+    [
+      'failure',
+      'violations, halts, unknown outcomes',
+      [...markStops('broken', 'halt'), ...operationStops('info', 'open')],
+    ],
     ['election', 'campaigns', spanStops((role) => role === 'candidate' || role === 'preCandidate')],
     ['leader', 'leaders elected', spanStops((role) => role === 'leader')],
     [

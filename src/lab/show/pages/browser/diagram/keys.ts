@@ -11,8 +11,11 @@ export interface KeyListener {
 }
 
 export function listenToKeys(canvas: HTMLElement, scene: Scene, listener: KeyListener): void {
-  canvas.addEventListener('keydown', (event) => {
+  addEventListener('keydown', (event) => {
     if (event.ctrlKey || event.metaKey || event.altKey) return;
+    // Letters work without a click on the diagram. Elsewhere, the other keys scroll the page or press a button.
+    const isTyping = event.target instanceof Element && event.target.matches('input, select');
+    if (event.target !== canvas && (isTyping || !/^[a-z]$/i.test(event.key))) return;
     if (handleKey(event.key, event.shiftKey, scene, listener)) event.preventDefault();
   });
 }

@@ -23,13 +23,15 @@ export class Controls {
   constructor(perform: Perform) {
     const toggleLink = (node: string, peer: string): Promise<void> =>
       perform({ kind: this.#isCut(node, peer) ? 'restore' : 'cut', node, peer });
-    element('#processes').addEventListener('click', ({ target }) => {
+    element('#processes').addEventListener('click', ({ target, detail: clicks }) => {
       if (!(target instanceof HTMLButtonElement) || target.ariaDisabled === 'true') return;
+      // A button turns into its opposite, so the second click of a double-click would undo the first.
+      if (clicks > 1) return;
       void perform({ kind: target.name as NodeAction, node: target.value });
     });
     // Listen for `mousedown` rather than `click`: a redraw may replace the arrow before the mouse button is released.
-    element('#picture').addEventListener('mousedown', ({ target, button }) => {
-      if (!(target instanceof Element) || button !== 0) return;
+    element('#picture').addEventListener('mousedown', ({ target, button, detail: clicks }) => {
+      if (!(target instanceof Element) || button !== 0 || clicks > 1) return;
       const { from, to, node } =
         target.closest<SVGElement>('[data-from], [data-node]')?.dataset ?? {};
       if (from !== undefined && to !== undefined) void toggleLink(from, to);

@@ -1,6 +1,7 @@
 /** The operations of a run, decoded for drawing and searching. */
 
 import { firstAbove } from '../../../../model/collections.ts';
+import { describeProcess } from '../../../../model/workload/manual-process.ts';
 import { outcomes, type ReportData } from '../../report/data.ts';
 import { outcomeLabels } from '../../report/formatting.ts';
 import type { Outcome } from '../../report/input.ts';
@@ -52,7 +53,7 @@ export class Operations {
     const lines = [
       `${text(f)}${text(key) === '' ? '' : ` key ${text(key)}`}: ${text(value)}`,
       `${outcomeLabels[this.outcomeOf(at)]} after ${(this.durationMs[at] ?? 0).toFixed(2)} ms`,
-      `process ${text(process)}${where} at ${(startMs / 1000).toFixed(3)} s`,
+      `${describeProcess(text(process))}${where} at ${(startMs / 1000).toFixed(3)} s`,
     ];
     if (text(error) !== '') lines.splice(2, 0, text(error));
     if (this.isMissed(at)) lines.push('missed: servable, but not served');

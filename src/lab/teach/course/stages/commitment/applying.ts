@@ -86,7 +86,7 @@ export async function servesManyClients(fixture: Fixture): Promise<void> {
   if (!(await fixture.until(() => leaderCommitFor(n2) >= index, 4 * maxDelayMs))) {
     const expected = `leaderCommit ${index} at once, because n2 has acknowledged that entry`;
     const actual = `leaderCommit is ${leaderCommitFor(n2)} after ${4 * maxDelayMs} ms`;
-    fixture.checker.fail(rules.advanceCommit, expected, actual, n2.name);
+    fixture.checker.fail(rules.advanceCommit, expected, actual);
   }
   await expectResults(fixture, calls, rules.advanceCommit);
 }
@@ -205,7 +205,6 @@ async function expectCommitIndex(fixture: Fixture, index: number, rule: Rule): P
     sent === index - 1 ? rules.commitNeverFalls : rule,
     `a leaderCommit of at least ${index}, which n2 has already announced to n1`,
     `leaderCommit is ${sent}`,
-    n2.name,
   );
 }
 

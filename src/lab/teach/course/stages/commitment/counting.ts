@@ -37,7 +37,7 @@ export async function commitsWithMajority(fixture: Fixture): Promise<void> {
   const index = indexOf(write(1, 1), fixture.log.committed);
   if (await fixture.until(() => leaderCommitFor(n2) >= index, 2 * maxDelayMs)) return;
   const actual = `leaderCommit stays ${leaderCommitFor(n2)}`;
-  fixture.checker.fail(rules.advanceCommit, `leaderCommit ${index}`, actual, n2.name);
+  fixture.checker.fail(rules.advanceCommit, `leaderCommit ${index}`, actual);
 }
 
 export function leaderCommitFor({ lastByType }: Peer): number {

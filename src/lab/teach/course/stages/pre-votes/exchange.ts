@@ -57,7 +57,7 @@ export async function expectPreVotes(fixture: Fixture, term: number, rule: Rule)
       request === null
         ? 'none'
         : `term ${request.term}, lastLogIndex ${request.lastLogIndex} and lastLogTerm ${request.lastLogTerm}`;
-    return checker.fail(rule, expected, `${peer.name} got ${actual}`, peer.name);
+    return checker.fail(rule, expected, `${peer.name} got ${actual}`);
   }
   // If the PreVote proposes more than term + 1, query the node's term. Skipping terms is allowed, but raising the
   // current term during a pre-vote is not.

@@ -1,0 +1,1 @@
+export * from '../../src/maelstrom/index.ts';

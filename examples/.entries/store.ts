@@ -1,0 +1,1 @@
+export * from '../../src/store/embedded/index.ts';

@@ -1,0 +1,68 @@
+/** Why a connection between two nodes failed. A rejection's code is sent to the peer, so codes are never renamed. */
+
+const networkCodes = [
+  'portClosed',
+  'nameNotFound',
+  'unreachable',
+  'silent',
+  'hungUp',
+  'tlsHungUp',
+  'otherProtocol',
+  'portLacksTls',
+  'callerLacksTls',
+  'callerHasTls',
+  'http',
+  'distrusted',
+  'handshake',
+] as const;
+
+export const certificateCodes = [
+  'noCertificate',
+  'revoked',
+  'revocationList',
+  'commonName',
+  'allowedHost',
+  'callerAddress',
+  'calledHost',
+  'expired',
+  'notValidYet',
+  'unacceptable',
+  'authority',
+  'purpose',
+] as const;
+
+const identityCodes = [
+  'otherCluster',
+  'otherNode',
+  'version',
+  'twin',
+  'otherHistory',
+  'noPeer',
+  'removed',
+] as const;
+
+export type ConnectionErrorCode = (
+  | typeof networkCodes
+  | typeof certificateCodes
+  | typeof identityCodes
+)[number];
+
+export const connectionErrorCodes: readonly ConnectionErrorCode[] = [
+  ...networkCodes,
+  ...certificateCodes,
+  ...identityCodes,
+];
+
+/** A failure of the network or of TLS, or a rejection by either node. */
+export class ConnectionError extends Error {
+  readonly fault: ConnectionErrorCode;
+
+  constructor(fault: ConnectionErrorCode, message: string) {
+    super(message);
+    this.fault = fault;
+  }
+}
+
+/** Returns null for a system error, or for a rejection without a known code. */
+export const connectionErrorCodeOf = (error: unknown): ConnectionErrorCode | null =>
+  error instanceof ConnectionError ? error.fault : null;

@@ -1,0 +1,57 @@
+/** An exemption covers only the calls that its cause can affect. */
+
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { type FailedCall, RejectionRules } from './rejections.ts';
+
+/** The exemption of a call that fails at the follower n2, or the rule that it breaks. */
+function verdictOf(
+  check: 'checkUnavailable' | 'checkOverloaded',
+  call: Pick<FailedCall, 'isRead'>,
+  { omitting = '', lowOnSpace = '' },
+): string {
+  let verdict = '';
+  const machines = ['n1', 'n2', 'n3'].map((name) => ({
+    name,
+    process: {
+      name,
+      isFaulty: () => false,
+      reachedMs: new Map(name === omitting ? [['a result is omitted', 5]] : []),
+    },
+  }));
+  const world = {
+    clock: { now: () => 10 },
+    recordExemption: (name: string) => (verdict = name),
+    fail: (rule: string) => (verdict = rule),
+  };
+  const cluster = {
+    machines,
+    leader: machines[0],
+    activeFaults: { has: () => false },
+    elections: { wasLeaderless: () => false },
+    isMinority: () => true,
+  };
+  const space = { isLowOnSpace: ({ name }: { name: string }) => name === lowOnSpace };
+  const pool = { heldBytes: 0, limitBytes: 1e9 };
+  const pools = { calls: pool, requests: pool, answers: pool };
+  const connection = { isOpen: true, process: machines[1]?.process, pools };
+  const rest = { method: 'KV/Txn', requestBytes: 1, startMs: 0, timeoutMs: 1e5, error: {} };
+  const rules = new RejectionRules(world as never, cluster as never, space as never);
+  rules[check]({ connection, ...rest, ...call } as never);
+  return verdict;
+}
+
+test('an omitted result excuses only a write, and only if its member or the leader has omitted one', () => {
+  const rule = 'UNAVAILABLE is returned only for a cause';
+  for (const omitting of ['n1', 'n2']) {
+    assert.equal(verdictOf('checkUnavailable', { isRead: false }, { omitting }), 'omittedResult');
+    assert.equal(verdictOf('checkUnavailable', { isRead: true }, { omitting }), rule);
+  }
+  assert.equal(verdictOf('checkUnavailable', { isRead: false }, { omitting: 'n3' }), rule);
+});
+
+test('a leader that is low on space excuses no read-only transaction', () => {
+  const leader = { lowOnSpace: 'n1' };
+  assert.equal(verdictOf('checkOverloaded', { isRead: false }, leader), 'fullDiskOnPath');
+  assert.match(verdictOf('checkOverloaded', { isRead: true }, leader), /only under overload/);
+});

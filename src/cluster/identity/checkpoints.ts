@@ -126,7 +126,7 @@ export class Checkpoints implements Iterable<GuardCheckpoint> {
         ? `correct the address that connects the clusters ${[...clusters].sort().join(' and ')}`
         : 'stop the process that runs on a copy of the data directory';
     const rejection = new ConnectionError(
-      'twin',
+      'duplicateNode',
       `another process goes by the name ${peer}: ${remedy}`,
     );
     if (duplicates.some((duplicate) => rankOf(duplicate) >= rankOf(checkpoint))) return rejection;

@@ -18,8 +18,8 @@ function received(bytes: Uint8Array): [kind: string, code: string | null, reason
 
 test('a rejection reaches the dialer with its code, whatever its wording', () => {
   for (const code of connectionErrorCodes) {
-    const sent = rejectionFrame(new ConnectionError(code, 'twin: any reason'), 3);
-    assert.deepEqual(received(sent), ['rejection', code, 'twin: any reason']);
+    const sent = rejectionFrame(new ConnectionError(code, 'duplicateNode: any reason'), 3);
+    assert.deepEqual(received(sent), ['rejection', code, 'duplicateNode: any reason']);
   }
 });
 
@@ -36,7 +36,7 @@ test('0.8.0 gets only the reason, and its reasons are classified even if a name 
     for (const [reason, code] of [
       [`this is node ${name}, and not b`, 'otherNode'],
       [`this is the cluster "${name}", and not "b"`, 'otherCluster'],
-      [`${name} is no peer of b, which was not told its address`, 'noPeer'],
+      [`${name} is no peer of b, which was not told its address`, 'unknownPeer'],
       [`${certificate} has a common name that is not allowed: "${name}"`, 'commonName'],
       [`${certificate} is not acceptable: its authority "${name}" is odd`, 'unacceptable'],
       [`${certificate} is not acceptable: its authority "${name}" has expired`, 'expired'],

@@ -17,7 +17,7 @@ export const isUnanswered = (error: Error): boolean =>
 type CertificateProblem = readonly [code: ConnectionErrorCode, text: string];
 
 const untrustedCa: CertificateProblem = [
-  'authority',
+  'unknownCa',
   'is signed by an authority that is not trusted',
 ];
 
@@ -48,7 +48,7 @@ export function certificateErrorOf(
   const [code, text]: CertificateProblem =
     tlsCode === 'INVALID_PURPOSE'
       ? ['purpose', `does not allow ${purpose}`]
-      : (certificateProblems.get(tlsCode) ?? ['authority', `cannot be verified (${tlsCode})`]);
+      : (certificateProblems.get(tlsCode) ?? ['unknownCa', `cannot be verified (${tlsCode})`]);
   const subject = purpose === 'clientAuth' ? 'the certificate of the caller' : 'its certificate';
   return new ConnectionError(code, `${subject} ${text}`);
 }
@@ -106,9 +106,9 @@ export function dialErrorOf(socket: Socket, error: NodeJS.ErrnoException | null)
 
 const closedByPeerError = (socket: Socket): ConnectionError =>
   socket instanceof TLSSocket
-    ? new ConnectionError('tlsHungUp', 'the TLS connection was closed without an answer')
+    ? new ConnectionError('tlsClosed', 'the TLS connection was closed without an answer')
     : new ConnectionError(
-        'hungUp',
+        'closed',
         'the connection was closed without an answer; the port may require TLS',
       );
 
@@ -134,7 +134,7 @@ export const timeoutErrorOf = (socket: Socket, ms: number): Error =>
 /** Returns a rejection if a client's first bytes are TLS or HTTP instead of a frame; otherwise null. */
 export function detectOtherProtocol(first: Buffer): ConnectionError | null {
   if (first[0] === 0x16 && first[1] === 0x03)
-    return new ConnectionError('callerHasTls', 'the caller speaks TLS, and this port does not');
+    return new ConnectionError('clientHasTls', 'the caller speaks TLS, and this port does not');
   return /^[A-Z]+ \S+ HTTP\//.test(first.toString('latin1', 0, 256))
     ? new ConnectionError('http', 'the caller speaks HTTP, and this port is for nodes')
     : null;
@@ -150,7 +150,7 @@ export function handshakeErrorOf(error: Error): ConnectionError | null {
   const reason = tlsReasonOf(error);
   if (lacksTls.test(reason)) {
     return new ConnectionError(
-      'callerLacksTls',
+      'clientLacksTls',
       'the caller does not speak TLS, and this port needs it',
     );
   }

@@ -374,7 +374,7 @@ export class PeerListener {
     const { from, incarnation, isDurable, about } = hello;
     if (!isPeer(from)) {
       throw new ConnectionError(
-        'noPeer',
+        'unknownPeer',
         `${sanitizeForLog(from)} is no peer of ${id}, which was not told its address`,
       );
     }
@@ -387,7 +387,7 @@ export class PeerListener {
     }
     if (known?.socket.writable && known.earlierIncarnations.includes(incarnation)) {
       throw new ConnectionError(
-        'twin',
+        'duplicateNode',
         `another process goes by the name ${from}, and connected more recently`,
       );
     }

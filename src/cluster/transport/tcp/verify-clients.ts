@@ -21,7 +21,7 @@ export function createClientVerifier(server: Server, current: () => Checks): Ver
       checkCertificate(socket, current()).catch(
         (error) =>
           new ConnectionError(
-            'authority',
+            'unknownCa',
             `the certificate of the caller cannot be verified (${messageOf(error)})`,
           ),
       );

@@ -54,14 +54,15 @@ const transientRemedies: Remedies = {
     phrase`check that the machine of ${peerName} is up, and that no firewall drops the packets. If the address is wrong, ${addressRemedy}`,
   silent: ({ peerName }) =>
     `check that the process of ${peerName} is not stopped or overloaded, that no other program is using its port, and that the path carries packets of the full MTU`,
-  hungUp: ({ peerName, addressRemedy }) =>
+  closed: ({ peerName, addressRemedy }) =>
     phrase`if ${peerName} listens on https, its address must begin with https: ${addressRemedy}. If a proxy is in between, check that ${peerName} is running`,
-  tlsHungUp: ({ peerName }) =>
+  tlsClosed: ({ peerName }) =>
     phrase`check that ${peerName} is running, that this is its peer port, and that its ${bareSetting('peer-trusted-ca-file')} contains the CA of this member's certificate`,
-  noPeer: () =>
+  unknownPeer: () =>
     phrase`add a new member with "${etcdctl} member add" before starting it. Stop the peer if it does not belong to this cluster`,
   removed: ({ certHolder }) => `stop ${certHolder}, because it is no longer a member`,
-  twin: () => 'stop the second process with this name, or correct the address that leads to it',
+  duplicateNode: () =>
+    'stop the second process with this name, or correct the address that leads to it',
 };
 
 const peerTls = byAudience({
@@ -84,9 +85,9 @@ const persistentRemedies: Remedies = {
     phrase`give ${certHolder} a certificate with a name in ${setting('peer-cert-allowed-cn')} of ${verifier}, or add its name there`,
   allowedHost: ({ certHolder, verifier }) =>
     phrase`give ${certHolder} a certificate for a host in ${setting('peer-cert-allowed-hostname')} of ${verifier}, or add its host there`,
-  callerAddress: ({ certHolder, verifier }) =>
+  clientAddress: ({ certHolder, verifier }) =>
     phrase`give ${certHolder} a certificate for the address from which it connects, or start ${verifier} with ${setting('peer-skip-client-san-verification', true)}`,
-  calledHost: ({ certHolder, addressRemedy }) =>
+  hostMismatch: ({ certHolder, addressRemedy }) =>
     phrase`give ${certHolder} a certificate for this host, or ${addressRemedy}`,
   expired: ({ certHolder, verifier }) =>
     phrase`renew ${setting('peer-cert-file')} of ${certHolder}. If it is valid, check its CA certificate, and the clock of ${verifier}`,
@@ -94,15 +95,15 @@ const persistentRemedies: Remedies = {
     phrase`check the clock of ${verifier}, and the date from which ${setting('peer-cert-file')} of ${certHolder} is valid`,
   unacceptable: ({ certHolder }) =>
     `reissue the certificate of ${certHolder}, or the CA certificate named in the cause, without this defect`,
-  authority: ({ certHolder, verifier }) =>
+  unknownCa: ({ certHolder, verifier }) =>
     phrase`give ${certHolder} a certificate signed by the cluster's CA, or add its CA to ${setting('peer-trusted-ca-file')} of ${verifier}`,
   purpose: ({ certHolder }) =>
     phrase`give ${certHolder} a ${bareSetting('peer-cert-file')} whose extended key usage has both serverAuth and clientAuth`,
   noCertificate: ({ certHolder }) => phrase`start ${certHolder} with ${peerTls}`,
   portLacksTls: ({ peerName, addressRemedy }) =>
     phrase`configure ${peerName} to listen on https. If it is meant to use http, ${addressRemedy}`,
-  callerHasTls: schemeRemedy,
-  callerLacksTls: schemeRemedy,
+  clientHasTls: schemeRemedy,
+  clientLacksTls: schemeRemedy,
   http: () =>
     phrase`send clients to ${setting('listen-client-urls')}. etcd servers cannot join this cluster`,
   otherProtocol: ({ peerName, addressRemedy }) =>

@@ -36,7 +36,7 @@ const kinds: readonly (readonly [
     ['allowedHost'],
     phrase`give the client a certificate for a host in ${setting('client-cert-allowed-hostname')}, or add its host there`,
   ],
-  ['plain', ['callerLacksTls'], 'configure the client to use https'],
+  ['plain', ['clientLacksTls'], 'configure the client to use https'],
   [
     'no-certificate',
     ['noCertificate'],
@@ -55,7 +55,7 @@ const kinds: readonly (readonly [
   ['purpose', ['purpose'], 'give the client a certificate whose extended key usage has clientAuth'],
   [
     'authority',
-    ['authority'],
+    ['unknownCa'],
     phrase`give the client a certificate from the CA in ${setting('trusted-ca-file')}, or add its CA to that file`,
   ],
   [

@@ -36,13 +36,13 @@ export interface VerifyRules {
 
 const codes: Record<VerifyFailure['kind'], ConnectionErrorCode> = {
   missing: 'noCertificate',
-  untrusted: 'authority',
+  untrusted: 'unknownCa',
   expired: 'expired',
   notValidYet: 'notValidYet',
   purpose: 'purpose',
   revoked: 'revoked',
   list: 'revocationList',
-  host: 'calledHost',
+  host: 'hostMismatch',
   allowedHost: 'allowedHost',
   name: 'commonName',
   other: 'unacceptable',
@@ -87,7 +87,7 @@ export function verifierOf(
       if (leaf === undefined) return noCertificateError();
       if (address === undefined || (await mayConnectFrom(leaf.names, address))) return null;
       return new ConnectionError(
-        'callerAddress',
+        'clientAddress',
         `the certificate of the caller is not for the address ${address}, but for ${hostsOf(leaf)}`,
       );
     },

@@ -96,7 +96,10 @@ test('the warning about a peer that advertises a different address includes the 
 
 for (const [name, cause] of [
   ['b', expiry],
-  ['new', new ConnectionError('noPeer', 'new is no peer of a, which was not told its address')],
+  [
+    'new',
+    new ConnectionError('unknownPeer', 'new is no peer of a, which was not told its address'),
+  ],
 ] as const) {
   const reason = cause.message;
   test(`rejected inbound connections are reported only if they persist, and are not blamed on a member: ${reason}`, async () => {

@@ -7,7 +7,7 @@ import { repositoryFile } from './support/process.ts';
 import { killDescendants } from './support/runner/descendants.ts';
 import { partOf, parts } from './support/runner/parts.ts';
 import { runFiles } from './support/runner/run-files.ts';
-import { select, type TestFile, type Tier, tiers } from './support/runner/selection.ts';
+import { batchesOf, select, type TestFile, type Tier, tiers } from './support/runner/selection.ts';
 
 /** Timeout per file: over ten times the duration of the tier's slowest file. `LIMIT` overrides it. */
 const limitSeconds: Record<Tier, number> = { test: 120, integration: 1800, deep: 14_400 };
@@ -62,12 +62,10 @@ const selection = select(tier, only, files);
 if (selection.kind === 'refused') refuse(selection.reason);
 
 prepareEnvironment(tier);
+const batches = batchesOf(files.filter(({ path }) => selection.paths.includes(path)));
 const times = await runFiles(
-  selection.paths.map((path) => repositoryFile(`test/${path}`)),
-  {
-    limitSeconds: limit,
-    maySkip,
-  },
+  batches.map((batch) => batch.map(({ path }) => repositoryFile(`test/${path}`))),
+  { limitSeconds: limit, maySkip },
 );
 const lines = times
   .toSorted((a, b) => b.seconds - a.seconds)

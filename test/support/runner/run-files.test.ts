@@ -12,7 +12,8 @@ import { run } from '../process.ts';
 const runner = new URL('run-files.ts', import.meta.url).href;
 const tiers = new URL('../tiers.ts', import.meta.url).href;
 
-async function reportOf(t: TestContext, tests: string, limitSeconds = 1000, env = {}, copies = 1) {
+/** @param sizes the number of copies of the test file in each batch */
+async function reportOf(t: TestContext, tests: string, limitSeconds = 1000, env = {}, sizes = [1]) {
   const directory = realpathSync(mkdtempSync(join(tmpdir(), 'raftwright-runner-')));
   t.after(() => rmSync(directory, { recursive: true }));
   const [file, main] = [join(directory, 'some.test.mjs'), join(directory, 'main.mjs')];
@@ -23,7 +24,7 @@ async function reportOf(t: TestContext, tests: string, limitSeconds = 1000, env 
 // With this variable Node.js treats this process as part of the outer test.
 delete process.env.NODE_TEST_CONTEXT;
 const maySkip = (reason) => reason === 'it needs root';
-await runFiles(${JSON.stringify(Array(copies).fill(file))}, { limitSeconds: ${limitSeconds}, maySkip });`,
+await runFiles(${JSON.stringify(sizes.map((size) => Array(size).fill(file)))}, { limitSeconds: ${limitSeconds}, maySkip });`,
   );
   const { status, stdout, stderr } = await run(process.execPath, [main], env);
   return { status, stdout, stderr, end: stdout.trimEnd().split('\n').slice(-3) };
@@ -49,8 +50,19 @@ test('the test runner prints no failure summary when all tests pass', async (t) 
 });
 
 test('the test runner prints no MaxListenersExceededWarning when it runs more than ten files', async (t) => {
-  const { status, stderr } = await reportOf(t, `test('right', () => {});`, 1000, {}, 11);
+  const { status, stderr } = await reportOf(t, `test('right', () => {});`, 1000, {}, [11]);
   assert.deepEqual({ status, stderr }, { status: 0, stderr: '' });
+});
+
+test('the test runner starts a batch after the previous one has ended, and reports the failures of both', async (t) => {
+  const tests = `import { setTimeout as sleep } from 'node:timers/promises';
+import { closeSync, openSync, rmSync } from 'node:fs';
+const lock = import.meta.filename + '.lock';
+test('alone', async () => { closeSync(openSync(lock, 'wx')); await sleep(200); rmSync(lock); });
+test('wrong', () => { throw new Error(); });`;
+  const { stdout, end } = await reportOf(t, tests, 1000, {}, [1, 1]);
+  assert.equal(stdout.match(/✔ alone/g)?.length, 2);
+  assert.equal(end[0], '2 failed:');
 });
 
 const skipping = (reason: string): string =>

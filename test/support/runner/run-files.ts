@@ -23,15 +23,31 @@ export interface FileTime {
 /**
  * Runs the test files and prints the report. Sets the process's exit code if a test fails.
  *
- * @param files absolute paths
+ * @param batches absolute paths. Only files of the same batch run at the same time
  */
 export async function runFiles(
-  files: readonly string[],
+  batches: readonly (readonly string[])[],
   options: RunOptions,
 ): Promise<readonly FileTime[]> {
   const hang = new AbortController();
   // Raise the listener limit: each test file listens to the abort signal, and Node.js warns beyond ten listeners.
   setMaxListeners(Number.POSITIVE_INFINITY, hang.signal);
+  const times: FileTime[] = [];
+  async function* events(): AsyncGenerator<TestEvent> {
+    for (const files of batches) yield* runBatch(files, options.limitSeconds, hang, times);
+  }
+  for await (const text of report(events(), options.maySkip)) process.stdout.write(text);
+  if (hang.signal.aborted) console.log(`\nThe run was stopped. ${hang.signal.reason.message}`);
+  return times;
+}
+
+/** Aborts `hang` if a file times out, and adds each file's duration to `times`. */
+function runBatch(
+  files: readonly string[],
+  limitSeconds: number,
+  hang: AbortController,
+  times: FileTime[],
+): AsyncIterable<TestEvent> {
   // Many tests wait for their child processes, so one more file runs than there are CPUs.
   const events = run({ files, concurrency: availableParallelism() + 1, signal: hang.signal });
 
@@ -39,24 +55,18 @@ export async function runFiles(
   const timers = new Map<string, NodeJS.Timeout>();
   events.on('test:dequeue', ({ name, file }) => {
     if (name !== file) return;
-    const reason = `${relative('', file)} hangs: it has not ended after ${options.limitSeconds} s`;
+    const reason = `${relative('', file)} hangs: it has not ended after ${limitSeconds} s`;
     const timer = setTimeout(() => {
       // Aborting alone would end only the test files, and orphan their child processes.
       killDescendants();
       hang.abort(new Error(reason));
-    }, options.limitSeconds * 1000);
+    }, limitSeconds * 1000);
     timers.set(file, timer.unref());
   });
-  const times: FileTime[] = [];
   events.on('test:complete', ({ name, details }) => {
     if (!timers.has(name)) return;
     clearTimeout(timers.get(name));
     times.push({ file: relative('', name), seconds: details.duration_ms / 1000 });
   });
-
-  for await (const text of report(events as AsyncIterable<TestEvent>, options.maySkip)) {
-    process.stdout.write(text);
-  }
-  if (hang.signal.aborted) console.log(`\nThe run was stopped. ${hang.signal.reason.message}`);
-  return times;
+  return events;
 }

@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { partOf } from './parts.ts';
-import { select, type Tier } from './selection.ts';
+import { batchesOf, select, type Tier } from './selection.ts';
 
 const files = [
   { path: 'raft/log.test.ts', text: '' },
@@ -46,4 +46,14 @@ test('an ONLY value that selects no test is rejected, with a hint at the right c
 test('a test file belongs to the first part of make deep whose pattern matches it, or else to the last part', () => {
   const paths = ['lab/teach/course/a.test.ts', 'rigs/store-test/a.test.ts', 'new/a.test.ts'];
   assert.deepEqual(paths.map(partOf), ['course', 'lab', 'core']);
+});
+
+test('a file with the tag @alone runs in a batch of its own, after the others', () => {
+  const heavy = {
+    path: 'a.test.ts',
+    text: '/**\n * Load.\n *\n * @alone because it needs all CPUs\n */',
+  };
+  const light = ['b', 'c'].map((name) => ({ path: `${name}.test.ts`, text: '' }));
+  assert.deepEqual(batchesOf([heavy, ...light]), [light, [heavy]]);
+  assert.deepEqual(batchesOf([heavy]), [[heavy]]);
 });

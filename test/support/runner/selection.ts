@@ -48,3 +48,11 @@ export function select(tier: Tier, only: readonly string[], all: readonly TestFi
     .map(({ path }) => path);
   return { kind: 'files', paths };
 }
+
+/** Splits files into batches that run one after another. A file whose header has the tag `@alone` gets its own. */
+export function batchesOf(files: readonly TestFile[]): TestFile[][] {
+  const isAlone = ({ text }: TestFile): boolean => /^ \* @alone\b/m.test(text);
+  const together = files.filter((file) => !isAlone(file));
+  const batches = [together, ...files.filter(isAlone).map((file) => [file])];
+  return batches.filter((batch) => batch.length > 0);
+}

@@ -1,6 +1,8 @@
 /**
  * Tests the guarantees of docs/store/networks.md with real processes, real TCP and default timeouts. The tests mostly
  * wait, so they run concurrently. `make deep` runs each test on every emulated network, with three and five members.
+ *
+ * @alone because over twenty members start at once, which makes the tests of other files miss their deadlines
  */
 
 import assert from 'node:assert/strict';

@@ -27,7 +27,6 @@ function testNode(): string {
 
 const notBuilt = /scripts are missing or out of date/g;
 
-// This start has no deadline. It compiles and caches every module, which on a busy host can outlast the wait for `init`.
 test('a clone starts its node with an empty compile cache', () => {
   const body = { type: 'init', msg_id: 1, node_id: 'n0', node_ids: ['n0'] };
   const input = `${JSON.stringify({ src: 'c0', dest: 'n0', body })}\n`;

@@ -89,7 +89,8 @@ export class Registers implements StateMachine<Command, string, Result, unknown>
     if (command.kind === 'write') state.registers[command.key] = command.value;
     else state.defect = command.defect;
     state.count++;
-    state.checksum += command.id + this.#options.noiseOf(command.id);
+    // After one larger number, V8 would store this field as a double, and serialize it differently in all later runs.
+    state.checksum = (state.checksum + command.id + this.#options.noiseOf(command.id)) | 0;
     state.lastId = command.id;
     state.lastVersion = version;
     return this.query('');

@@ -56,15 +56,22 @@ export async function mtuBlackHole(cluster: Cluster): Promise<void> {
     writeLarge(victim).catch(() => {});
     const write = (): Promise<unknown> => writeLarge(world.rng.pick(others));
     await world.retry('a large command is committed', write, 'blackHole');
-    // A small snapshot may pass the black hole, and let the server catch up.
-    const { committedCount } = cluster.audit;
-    const hasCaughtUp = (): boolean => (victim.process?.holder.state.count ?? 0) >= committedCount;
-    const what = `${victim.id} catches up or is not ready`;
-    await world.until('blackHole', what, () => hasCaughtUp() || !victim.isReady, 8000);
+    await awaitCatchUpOrUnready(cluster, victim);
     await world.sleepUpTo(20_000);
     world.log('the MTU black hole ends');
     world.hosts.dropLargePackets(() => false);
     await cluster.start();
+  }
+}
+
+/** Small entries and snapshots pass a black hole. A server that lags may stay ready only while it gets some. */
+async function awaitCatchUpOrUnready({ world, audit }: Cluster, server: Server): Promise<void> {
+  const { committedCount } = audit;
+  const appliedCount = (): number => server.process?.holder.state.count ?? 0;
+  const what = `${server.id} applies a command or is not ready`;
+  while (server.isReady && appliedCount() < committedCount) {
+    const before = appliedCount();
+    await world.until('blackHole', what, () => appliedCount() > before || !server.isReady, 8000);
   }
 }
 

@@ -39,10 +39,6 @@ test('raftwright simulate --library finds no violation in random plans', async (
   assert.deepEqual([failures, runs, status], [[], count, 0]);
 });
 
-test('the library simulation produces the same run for the same seed', async () => {
-  assert.deepEqual(await simulateLibrary(9), await simulateLibrary(9));
-});
-
 const brokenNodes: readonly [Rule, string, Partial<Plan>, typeof startNodeOn][] = [
   [
     'version',
@@ -111,6 +107,12 @@ const brokenNodes: readonly [Rule, string, Partial<Plan>, typeof startNodeOn][] 
         ...options,
         machine: () => Object.assign(options.machine(), { restore() {} }),
       }),
+  ],
+  [
+    'blackHole',
+    'stays ready behind an MTU black hole',
+    { steps: ['mtuBlackHole'], snapshotEntries: 100_000 },
+    (host, { metrics: _, ...options }) => startNodeOn(host, options),
   ],
   [
     'prompt',

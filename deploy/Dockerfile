@@ -16,12 +16,13 @@ COPY --from=build /build/libatomic.so.1 /usr/lib/
 COPY --from=build /build/ca-certificates.crt /etc/ssl/certs/
 WORKDIR /opt/raftwright
 COPY --from=build /build/package.json /build/LICENSE ./
-COPY --from=build /build/bin/raftwright /build/bin/*.js* /build/deploy/health-check bin/
+COPY --from=build /build/bin/raftwright /build/bin/load.js /build/bin/check-node.js /build/bin/package.json bin/
+COPY --from=build /build/deploy/health-check deploy/
 COPY --from=build /build/dist/programs dist/programs
 COPY --from=build /build/dist/browser/store.js dist/browser/
 # Any user can create the directories for data and backups, which only that user can then read.
-RUN chmod -R a+rX . && chmod a+x bin/* && mkdir -m 1777 /var/lib/raftwright /var/lib/raftwright-backups \
-  && ln -s /opt/raftwright/bin/raftwright /opt/raftwright/bin/health-check /usr/local/bin/ \
+RUN chmod -R a+rX . && chmod a+x bin/raftwright deploy/* && mkdir -m 1777 /var/lib/raftwright /var/lib/raftwright-backups \
+  && ln -s /opt/raftwright/bin/raftwright /opt/raftwright/deploy/health-check /usr/local/bin/ \
   && ln -s raftwright /usr/local/bin/etcd
 
 ENV ETCD_DATA_DIR=/var/lib/raftwright/data \

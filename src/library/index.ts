@@ -42,7 +42,7 @@ export { LocalNetwork, type LocalNetworkOptions } from '../cluster/transport/loc
 export type { Lane, Links, Network, NetworkPlace } from '../cluster/transport/network.ts';
 export type { TcpNetworkOptions, TcpObserver, Verifier } from '../cluster/transport/tcp/options.ts';
 export { TcpNetwork } from '../cluster/transport/tcp-network.ts';
-export type { Json } from '../machine/json.ts';
+export type { Json, JsonObject } from '../machine/json.ts';
 export { bytesFormat, jsonFormat } from '../machine/json-format.ts';
 export { linesFormat } from '../machine/lines-format.ts';
 export type { Assembler, StateMachine } from '../machine/machine.ts';

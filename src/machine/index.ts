@@ -25,7 +25,7 @@
  */
 
 export type { SnapshotFormat } from './encoded-snapshots.ts';
-export { ExactNumber, type Json } from './json.ts';
+export { ExactNumber, type Json, type JsonObject } from './json.ts';
 export { bytesFormat, jsonFormat } from './json-format.ts';
 export {
   type KeyValueCommand,

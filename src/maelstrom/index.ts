@@ -15,7 +15,7 @@
  */
 
 export type { Batch } from '../machine/batches.ts';
-export { ExactNumber, type Json } from '../machine/json.ts';
+export { ExactNumber, type Json, type JsonObject } from '../machine/json.ts';
 export type { Observer } from '../replica/observer.ts';
 export type { CustomWorkload, Exchange } from './custom-workload.ts';
 export { errorCodes, RpcError } from './errors.ts';

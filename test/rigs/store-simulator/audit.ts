@@ -85,6 +85,7 @@ export class Audit {
     );
     if (plan.victims === 'majority') return await this.#checkCorruptMajority();
     if (plan.victims !== 'none') await this.#awaitRepairs();
+    await this.#awaitBacklogs();
     await this.#checkMembers();
     const isShort = (ttl: number): boolean => ttl < 60;
     await this.#waitFor(
@@ -124,13 +125,18 @@ export class Audit {
     const [first, last] = [machines[0], machines.find(({ isKeptDown }) => isKeptDown)];
     if (!first || !last) return;
     if (this.#cluster.isMinority([last])) {
-      for (const machine of machines) await awaitBacklog(machine, this.#waitFor.bind(this));
+      await this.#awaitBacklogs();
       await this.#checkSizeEstimates(first);
       if (this.#context.plan.capacities !== null && this.#rng.chance(0.7))
         await this.#retryAt(first, 'freeing space while an initial member is down', clearAndPut);
     }
     last.isKeptDown = false;
     last.start();
+  }
+
+  async #awaitBacklogs(): Promise<void> {
+    for (const machine of this.#cluster.machines)
+      await awaitBacklog(machine, this.#waitFor.bind(this));
   }
 
   async #checkSizeEstimates(machine: Machine): Promise<void> {

@@ -128,3 +128,9 @@ test('a follower whose long keys slow it down and fill its disk catches up while
   assert.equal(violation, null);
   assert.ok(exempted.has('longKeys'));
 });
+
+test('a follower that a flood of writes has taken out of service catches up before the audit', async () => {
+  const { violation, trace } = await simulateStore(19_100_088);
+  assert.equal(violation, null);
+  assert.ok(trace.some((line) => line.includes('the member is not keeping up with the log')));
+});

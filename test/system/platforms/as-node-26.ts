@@ -4,9 +4,11 @@ import { statfsSync } from 'node:fs';
 
 Object.defineProperty(process.versions, 'node', { value: '26.10.0' });
 
-Object.defineProperty(Object.getPrototypeOf(statfsSync('.')), 'frsize', {
-  get() {
-    return this.bsize;
+// `frsize` must be an own property, because results are copied with a spread.
+Object.defineProperty(Object.getPrototypeOf(statfsSync('.')), 'bsize', {
+  set(value) {
+    const property = { value, enumerable: true };
+    Object.defineProperties(this, { bsize: property, frsize: property });
   },
 });
 

@@ -1,6 +1,7 @@
 /**
  * End-to-end Windows tests. `windows.deep.test.ts` runs this file under Wine. On Windows itself, run it after the build:
  * `node test/system/platforms/on-windows.ts`. It needs Python.
+ * Node.js 22, which runs it under Wine, cannot parse `await using`.
  */
 
 import assert from 'node:assert/strict';
@@ -73,37 +74,32 @@ test('a data directory is locked by one store at a time, and a kill releases the
   await other.ended;
   // Windows reuses PIDs quickly. Simulate that by putting an unrelated live process's PID into the stale lock file.
   appendFileSync(join(options.directory, 'lock'), `\n${process.ppid}  1\n`);
-  await using store = await startStore(options);
+  const store = await startStore(options);
   assert.equal(await store.client.get('kept'), 'yes');
   await assert.rejects(startStore(options), /in use by process \d+ \(this one\)/);
+  await store.stop();
 });
 
 test('a store with its keys on disk takes backups that can be restored', async () => {
   const [directory, backups] = [join(root, 'tables'), join(root, 'backups')];
   const flags = ['--keys-in-memory-bytes=0', '--memtable-bytes=16K', '--snapshot-count=20'];
-  {
-    await using store = await startStore({ ...longTimeoutOptions, directory, flags });
-    for (let at = 0; at < 300; at++) await store.client.put(`k${at % 100}`, `${at}`.repeat(300));
-  }
-  {
-    const schedule = { directory: backups, intervalMs: 100 };
-    await using _ = await startStore({
-      ...longTimeoutOptions,
-      directory,
-      flags,
-      backups: schedule,
-    });
-    await until('the backup directory exists', () => readdirSync(root).includes('backups'));
-    await until('a backup is complete', () =>
-      readdirSync(backups).some((name) => name.endsWith('.db')),
-    );
-  }
+  const filled = await startStore({ ...longTimeoutOptions, directory, flags });
+  for (let at = 0; at < 300; at++) await filled.client.put(`k${at % 100}`, `${at}`.repeat(300));
+  await filled.stop();
+  const schedule = { directory: backups, intervalMs: 100 };
+  const backedUp = await startStore({ ...longTimeoutOptions, directory, flags, backups: schedule });
+  await until('the backup directory exists', () => readdirSync(root).includes('backups'));
+  await until('a backup is complete', () =>
+    readdirSync(backups).some((name) => name.endsWith('.db')),
+  );
+  await backedUp.stop();
   for (const source of [backups, directory]) {
     const restored = `${source} restored`;
     const { status, stderr } = await raftwright('restore', source, '--data-dir', restored);
     assert.equal(status, 0, stderr);
-    await using store = await startStore({ ...longTimeoutOptions, directory: restored });
+    const store = await startStore({ ...longTimeoutOptions, directory: restored });
     assert.equal(await store.client.get('k99'), '299'.repeat(300));
+    await store.stop();
   }
 });
 
@@ -120,9 +116,7 @@ test('a member repairs a corrupt log from its peers', async () => {
       flags: ['--rejoin'],
       directory: join(root, name),
     });
-  await using a = await start('a');
-  await using b = await start('b');
-  await using c = await start('c');
+  const [a, b, c] = [await start('a'), await start('b'), await start('c')];
   await Promise.all([a.ready, b.ready, c.ready]);
   await a.client.put('key', 'kept');
   await flipBit(firstFileEndingIn(join(root, 'a'), '.wal'), 250);
@@ -130,15 +124,17 @@ test('a member repairs a corrupt log from its peers', async () => {
     lines.some((line) => /quarantined its damaged files/.test(line)),
   );
   assert.equal(await a.client.get('key'), 'kept');
+  for (const member of [c, b, a]) await member.stop();
 });
 
 test('temporary stores start and stop, and a program can exit without stopping one', async () => {
-  await using cluster = await startCluster(3, longTimeoutOptions);
+  const cluster = await startCluster(3, longTimeoutOptions);
   await cluster.client.put('key', 'value');
   await assert.rejects(startStore({ listen: 'unix://store' }), /does not support on Windows/);
   const exiting = programOf('await startStore(); process.exit();');
   const { status, stderr } = await run(process.execPath, exiting, { TEMP: root });
   assert.deepEqual([status, stderr], [0, '']);
+  await cluster.stop();
 });
 
 /** Starts lin-kv, sends it `init` and the requests one at a time, and kills it. Returns the last reply. */

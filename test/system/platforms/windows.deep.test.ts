@@ -25,7 +25,7 @@ deepTest('the course, startStore, startNode and lin-kv work under Wine', (t) => 
   const path = join(directory, 'output');
   const output = openSync(path, 'w');
   const tests = repositoryFile('test/system/platforms/on-windows.ts');
-  const args = [join(programs, 'node.exe'), '--test-reporter=spec', tests];
+  const args = [join(programs, 'node.exe'), '--test-reporter=spec', '--test-force-exit', tests];
   const { status } = spawnSync('wine', args, { env, stdio: ['ignore', output, output] });
   // Kill only this test's Wine processes. `HOME` in `env` selects the Wine instance.
   spawnSync('wineserver', ['--kill'], { env });

@@ -8,7 +8,7 @@ import { type FailedCall, RejectionRules } from './rejections.ts';
 function verdictOf(
   check: 'checkUnavailable' | 'checkOverloaded',
   call: Pick<FailedCall, 'isRead'>,
-  { omitting = '', lowOnSpace = '' },
+  { omitting = '', lowOnSpace = '', lagging = '', waitedMs = 10 },
 ): string {
   let verdict = '';
   const machines = ['n1', 'n2', 'n3'].map((name) => ({
@@ -16,11 +16,12 @@ function verdictOf(
     process: {
       name,
       isFaulty: () => false,
+      member: { replica: { machineLoad: { delayMs: name === lagging ? 1000 : 999 } } },
       reachedMs: new Map(name === omitting ? [['a result is omitted', 5]] : []),
     },
   }));
   const world = {
-    clock: { now: () => 10 },
+    clock: { now: () => waitedMs },
     recordExemption: (name: string) => (verdict = name),
     fail: (rule: string) => (verdict = rule),
   };
@@ -54,4 +55,14 @@ test('a leader that is low on space excuses no read-only transaction', () => {
   const leader = { lowOnSpace: 'n1' };
   assert.equal(verdictOf('checkOverloaded', { isRead: false }, leader), 'fullDiskOnPath');
   assert.match(verdictOf('checkOverloaded', { isRead: true }, leader), /only under overload/);
+});
+
+test('an apply backlog excuses only a call that waits for it, and only after half of its timeout', () => {
+  const verdict = (isRead: boolean, lagging: string, waitedMs: number): string =>
+    verdictOf('checkUnavailable', { isRead }, { lagging, waitedMs });
+  assert.equal(verdict(false, 'n1', 3500), 'slowApply');
+  assert.equal(verdict(true, 'n2', 3500), 'slowApply');
+  assert.match(verdict(false, 'n1', 3400), /only for a cause/);
+  assert.match(verdict(true, 'n1', 7000), /only for a cause/);
+  assert.match(verdict(false, 'n3', 7000), /only for a cause/);
 });

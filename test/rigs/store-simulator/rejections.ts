@@ -9,7 +9,7 @@ import type { Cluster } from './cluster.ts';
 import type { CallError, Connection } from './connection.ts';
 import { isSlowToApply } from './elections.ts';
 import type { Exemption } from './exemptions.ts';
-import { hasReached, type Machine } from './machine.ts';
+import { hasReached, type Machine, type MemberProcess } from './machine.ts';
 import type { SpaceRules } from './space-rules.ts';
 import type { World } from './world.ts';
 
@@ -37,6 +37,10 @@ function isShortOfMemory({ connection, requestBytes }: FailedCall): boolean {
     2 * (heldBytes + 2 * (requestBytes + callBytes)) > limitBytes;
   return isFull(calls) || isFull(requests) || answers.wasExhausted;
 }
+
+/** Whether a member is overloaded: it applies entries a second or more after their commit. */
+const hasApplyBacklog = (process: MemberProcess | null | undefined): boolean =>
+  (process?.member?.replica.machineLoad.delayMs ?? 0) >= 1000;
 
 export class RejectionRules {
   readonly #world: World;
@@ -96,10 +100,13 @@ export class RejectionRules {
   }
 
   /** A member's queues keep a request for at least half of its timeout. */
-  #causeOfShedding({ startMs, timeoutMs }: FailedCall): Exemption | null {
+  #causeOfShedding({ connection, isRead, startMs, timeoutMs }: FailedCall): Exemption | null {
     const waitedMs = this.#world.clock.now() - startMs;
-    const isShort = timeoutMs < requestTimeoutMs;
-    return isShort && waitedMs >= timeoutMs / 2 - 1 ? 'shortDeadline' : null;
+    if (waitedMs < Math.min(timeoutMs, requestTimeoutMs) / 2 - 1) return null;
+    if (timeoutMs < requestTimeoutMs) return 'shortDeadline';
+    // The result of a write comes from the leader's state machine.
+    const applying = [connection.process, isRead ? null : this.#cluster.leader?.process];
+    return applying.some(hasApplyBacklog) ? 'slowApply' : null;
   }
 
   #require(cause: Exemption | null, rule: string, call: FailedCall): void {

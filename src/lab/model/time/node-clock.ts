@@ -34,7 +34,7 @@ export class NodeClock implements Clock {
   }
 
   after(ms: number, action: () => void): Cancel {
-    return this.#clock.after(ms / this.#rate, () => this.perform(action));
+    return this.#schedule(action, (onDue) => this.#clock.after(ms / this.#rate, onDue));
   }
 
   every(ms: number, action: () => void): Cancel {
@@ -44,14 +44,29 @@ export class NodeClock implements Clock {
       isWaiting = false;
       action();
     };
-    const cancel = this.#clock.every(ms / this.#rate, () => {
-      // Intervals that were missed during a pause are skipped.
-      if (isWaiting) return;
-      isWaiting = this.#backlog !== null;
-      this.perform(perform);
-    });
+    const cancel = this.#schedule(perform, (onDue) =>
+      this.#clock.every(ms / this.#rate, () => {
+        // Intervals that were missed during a pause are skipped.
+        if (isWaiting) return;
+        isWaiting = this.#backlog !== null;
+        onDue();
+      }),
+    );
     this.#cancels.push(cancel);
     return cancel;
+  }
+
+  /** Starts a timer that can be cancelled until `action` runs, even if it has become due during a pause. */
+  #schedule(action: () => void, start: (onDue: () => void) => Cancel): Cancel {
+    let isCancelled = false;
+    const run = (): void => {
+      if (!isCancelled) action();
+    };
+    const cancel = start(() => this.perform(run));
+    return () => {
+      isCancelled = true;
+      cancel();
+    };
   }
 
   defer(action: () => void): void {

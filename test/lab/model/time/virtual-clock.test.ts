@@ -107,3 +107,21 @@ test('a node clock delays deferred actions by deferMs', () => {
   runAll(clock, 20);
   assert.deepEqual(seen, [8]);
 });
+
+test('a timer that became due during a pause does not fire if an earlier one cancels it', () => {
+  const clock = new VirtualClock();
+  const paused = nodeClock(clock);
+  const seen: string[] = [];
+  const cancels = [
+    paused.after(20, () => seen.push('once')),
+    paused.every(20, () => seen.push('repeating')),
+  ];
+  paused.after(10, () => {
+    for (const cancel of cancels) cancel();
+    seen.push('cancelled');
+  });
+  paused.pause();
+  clock.after(50, () => paused.resume());
+  runAll(clock, 100);
+  assert.deepEqual(seen, ['cancelled']);
+});

@@ -59,8 +59,8 @@ export class Planner {
   #nextPage = firstPages;
   #firstKey = '';
   #leafBytes = pageHeaderBytes;
-  /** For each tree level, the pages that have no parent branch page yet. Level 0 holds the leaves. */
-  #levels: Child[][] = [];
+  /** For each tree level, the pages that have no parent branch page yet, and the size of that parent. Level 0 holds the leaves. */
+  #levels: { readonly children: Child[]; bytes: number }[] = [];
 
   constructor(observer?: PageObserver) {
     this.#observer = observer;
@@ -92,13 +92,16 @@ export class Planner {
   }
 
   #addChild(level: number, child: Child): void {
-    const children = this.#levels[level] ?? [];
-    this.#levels[level] = children;
+    this.#levels[level] ??= { children: [], bytes: pageHeaderBytes };
+    const open = this.#levels[level];
+    const { children } = open;
     children.push(child);
-    if (children.length < 2 * minChildren || branchBytes(children) <= pageBytes) return;
+    open.bytes += entryBytes(child.key, 0);
+    if (children.length < 2 * minChildren || open.bytes <= pageBytes) return;
     // Hold back `minChildren` children for the next branch page, so that it is valid even if no more children are
     // added.
     this.#endBranch(level, children.splice(0, children.length - minChildren));
+    open.bytes = branchBytes(children);
   }
 
   #endBranch(level: number, children: readonly Child[]): void {
@@ -112,7 +115,7 @@ export class Planner {
     if (this.#name === null) return;
     this.#endLeaf();
     // Finish the tree bottom-up. The loop appends levels until a level has a single page, which is the root.
-    for (const [level, children] of this.#levels.entries()) {
+    for (const [level, { children }] of this.#levels.entries()) {
       if (children.length > 1) this.#endBranch(level, children);
       else this.#buckets.push({ name: this.#name, rootPage: children[0]?.page ?? 0 });
     }

@@ -9,10 +9,9 @@ import type { Releasable } from '../../mvcc/ordered-map.ts';
 import type { Steps } from '../../mvcc/steps.ts';
 import type { KeyReader } from '../machine/readers.ts';
 import type { ExternalSort } from './external-sort.ts';
-import { type EntryVisitor, inMemoryValue, sortPairs, visitKeyBucket } from './key-bucket.ts';
+import { type EntryVisitor, sortPairs, visitKeyBucket } from './key-bucket.ts';
 import {
   type BucketName,
-  decodeInt64,
   encodeInt64,
   metaKeys,
   revisionKey,
@@ -62,7 +61,7 @@ export class BackupContents {
   *sort(maxCopiedBytes: number): Steps<void> {
     while (this.#leases.length > 0) {
       for (const { id, ttl } of this.#leases.splice(-leasesPerStep)) {
-        yield* this.#sortedLeases.add(encodeInt64(id), encodeInt64(ttl));
+        yield* this.#sortedLeases.add(encodeInt64(id), storedLease.encode({ ID: id, TTL: ttl }));
       }
       yield;
     }
@@ -74,17 +73,15 @@ export class BackupContents {
   *visit(bucket: BucketName, visitor: EntryVisitor): Steps<void> {
     if (bucket === 'key') return yield* visitKeyBucket(this.#state, this.#sortedPairs, visitor);
     if (bucket === 'lease') return yield* this.#visitLeases(visitor);
-    for (const { key, value } of this.#smallBucketEntries(bucket))
-      yield* visitor(key, inMemoryValue(value));
+    yield* visitor(this.#smallBucketEntries(bucket));
   }
 
   *#visitLeases(visitor: EntryVisitor): Steps<void> {
     const read = this.#sortedLeases.reader();
     for (let records = yield* read(); records.length > 0; records = yield* read()) {
-      for (const text of records) {
-        const lease = { ID: decodeInt64(text, 0), TTL: Number(decodeInt64(text, 8)) };
-        yield* visitor(text.slice(0, 8), inMemoryValue(storedLease.encode(lease)));
-      }
+      yield* visitor(
+        records.map(({ key, bytes, start, end }) => ({ key, value: bytes.subarray(start, end) })),
+      );
     }
   }
 

@@ -6,14 +6,14 @@
  * up millions of them afterwards is many times slower. For a large pair, the sort holds only the key and the size.
  */
 
-import { type KeyValue, keyValue } from '../../api/kv.ts';
+import { keyValue } from '../../api/kv.ts';
 import { visitVersions } from '../../mvcc/backup.ts';
 import { type HistoryState, versionAt } from '../../mvcc/history.ts';
 import { Scan } from '../../mvcc/scan.ts';
 import type { Steps } from '../../mvcc/steps.ts';
 import { hasInlineValue, pairOf, withValue } from '../../mvcc/values.ts';
-import { delimited, delimitedKeyIn, revisionOf, sortable } from '../../mvcc/versions.ts';
-import type { ExternalSort } from './external-sort.ts';
+import { revisionOf, sortable, valueKey } from '../../mvcc/versions.ts';
+import type { ExternalSort, SortRecord } from './external-sort.ts';
 import { encodedSizeOf, revisionKey } from './schema.ts';
 
 /** An entry's value whose length is known up front, and whose bytes are read on demand. */
@@ -22,29 +22,23 @@ export interface LazyValue {
   read(): Steps<Uint8Array>;
 }
 
-/** Called for each entry of a bucket, in key order. */
-export type EntryVisitor = (key: string, value: LazyValue) => Steps<void>;
+export interface BucketEntry {
+  readonly key: string;
+  readonly value: Uint8Array | LazyValue;
+}
 
-/** A value that is in memory already. */
-export const inMemoryValue = (bytes: Uint8Array): LazyValue => ({
-  length: bytes.length,
-  // biome-ignore lint/correctness/useYield: there is nothing to wait for
-  *read() {
-    return bytes;
-  },
-});
+/** Called with the entries of a bucket in key order, a batch at a time. */
+export type EntryVisitor = (entries: readonly BucketEntry[]) => Steps<void>;
 
 /**
- * The type tags of the external sort's records. A record consists of the revision, the key, a tag, and either the
- * encoded key-value pair (`copied`) or its size (`large`). If the value is stored separately from its key, the size is
- * followed by the encoded pair without its value.
+ * The type tags of the external sort's records. A record's key is the pair's revision and key. Its value is a tag, and
+ * either the encoded pair (`copied`) or its size (`large`). If the pair's value is stored separately from its key, the
+ * size is followed by the encoded pair without that value.
  */
 const tags = { copied: 'c', large: 'l' } as const;
 
-function encodePair(kv: KeyValue): string {
-  const { buffer, byteOffset, length } = keyValue.encode(kv);
-  return Buffer.from(buffer, byteOffset, length).toString('latin1');
-}
+/** The length of a number that `sortable` has encoded. */
+const numberBytes = 8;
 
 /** Sorts all key versions by revision. Only key-value pairs of up to `maxCopiedBytes` are copied into the sort. */
 export function* sortPairs(
@@ -52,53 +46,64 @@ export function* sortPairs(
   sort: ExternalSort,
   maxCopiedBytes: number,
 ): Steps<void> {
+  const memory = Buffer.allocUnsafeSlow(2 * maxCopiedBytes);
   yield* visitVersions(state, (kv) => {
-    const [revision, key, { length }] = [
-      sortable(kv.modRevision),
-      delimited(kv.key),
-      encodedSizeOf(kv),
-    ];
+    const { length } = encodedSizeOf(kv);
     if (hasInlineValue(kv) && length <= maxCopiedBytes)
-      return sort.add(revision, key, tags.copied, encodePair(kv));
-    const rest = hasInlineValue(kv) || maxCopiedBytes === 0 ? '' : encodePair(withValue(kv, ''));
-    return sort.add(revision, key, tags.large, sortable(length), rest);
+      return sort.add(valueKey(kv), tags.copied, keyValue.encode(kv, memory));
+    const isLookedUp = hasInlineValue(kv) || maxCopiedBytes === 0;
+    const rest = isLookedUp ? '' : keyValue.encode(withValue(kv, ''), memory);
+    return sort.add(valueKey(kv), tags.large, sortable(length), rest);
   });
   yield* sort.finish();
 }
 
-/** Visits each entry of the backup's `key` bucket. `sort` must have been filled by `sortPairs`. */
+/** Visits the entries of the backup's `key` bucket. `sort` must have been filled by `sortPairs`. */
 export function* visitKeyBucket(
   state: HistoryState,
   sort: ExternalSort,
   visitor: EntryVisitor,
 ): Steps<void> {
-  const pairs = new SortedPairs(state, sort);
+  const { compactRevision, thresholds } = state;
+  const pairs = new SortedPairs(sort);
   let [main, sub] = [0, 0];
-  const visitEvent = (revision: number, isDeletion: boolean, value: LazyValue): Steps<void> => {
+  const nextKey = (revision: number, isDeletion: boolean): string => {
     sub = revision === main ? sub + 1 : 0;
     main = revision;
-    return visitor(revisionKey({ main, sub, isDeletion }), value);
+    return revisionKey({ main, sub, isDeletion });
   };
   for (;;) {
-    const pair = yield* pairs.nextUpTo(state.compactRevision - 1);
-    if (pair === null) break;
-    yield* visitEvent(pair.revision, false, pair);
+    const records = yield* pairs.takeBefore(compactRevision, thresholds.stepKeys);
+    if (records.length === 0) break;
+    yield* visitor(
+      records.map((it) => ({ key: nextKey(revisionOf(it.key), false), value: pairIn(state, it) })),
+    );
   }
   // For uncompacted revisions, iterate over the `changes` map, because it also records deletions and the order of
   // changes within a revision.
-  let puts = new Map<string, SortedPair>();
+  const puts = new Map<string, SortRecord>();
   let putsRevision = -1;
-  const range = { from: sortable(state.compactRevision), to: null };
-  for (const scan = new Scan(state.changes, state.thresholds, range); !scan.isAtEnd;) {
+  const range = { from: sortable(compactRevision), to: null };
+  for (const scan = new Scan(state.changes, thresholds, range); !scan.isAtEnd;) {
+    const entries: BucketEntry[] = [];
     for (const [at, { key, isDeletion }] of yield* scan.next()) {
       const revision = revisionOf(at);
-      if (revision !== putsRevision) puts = yield* pairs.putsOf(revision);
-      putsRevision = revision;
+      if (revision !== putsRevision) {
+        putsRevision = revision;
+        puts.clear();
+        for (const record of yield* pairs.takeBefore(revision + 1)) {
+          if (revisionOf(record.key) === revision) puts.set(record.key.slice(numberBytes), record);
+        }
+      }
+      const put = puts.get(key);
       const value = isDeletion
-        ? inMemoryValue(keyValue.encode({ key }))
-        : (puts.get(key) ?? (yield* overwrittenPair(state, at, key)));
-      if (value !== null) yield* visitEvent(revision, isDeletion, value);
+        ? keyValue.encode({ key })
+        : put === undefined
+          ? yield* overwrittenPair(state, at, key)
+          : pairIn(state, put);
+      if (value !== null) entries.push({ key: nextKey(revision, isDeletion), value });
     }
+    yield* visitor(entries);
   }
 }
 
@@ -106,74 +111,56 @@ export function* visitKeyBucket(
  * Finds a key-value pair that was put and then overwritten within one revision. Such a pair is stored only in the
  * record of the change that overwrote it.
  */
-function* overwrittenPair(state: HistoryState, at: string, key: string): Steps<LazyValue | null> {
+function* overwrittenPair(state: HistoryState, at: string, key: string): Steps<Uint8Array | null> {
   const range = { from: at, to: sortable(revisionOf(at) + 1) };
   for (const scan = new Scan(state.changes, state.thresholds, range); !scan.isAtEnd;) {
     for (const [, { hidden }] of yield* scan.next()) {
-      if (hidden?.key === key) return inMemoryValue(keyValue.encode(hidden));
+      if (hidden?.key === key) return keyValue.encode(hidden);
     }
   }
   return null;
 }
 
-class SortedPair implements LazyValue {
-  readonly revision: number;
-  readonly key: string;
-  readonly length: number;
-  readonly #state: HistoryState;
-  readonly #copy: string | null;
-  readonly #withoutValue: string;
+/** Returns the encoded key-value pair that a record of the sort contains or refers to: see `tags`. */
+function pairIn(state: HistoryState, record: SortRecord): BucketEntry['value'] {
+  const { bytes, start, end } = record;
+  if (bytes[start] === tags.copied.charCodeAt(0)) return bytes.subarray(start + 1, end);
+  const length = Number(bytes.readBigUInt64BE(start + 1));
+  return { length, read: () => readLargePair(state, record) };
+}
 
-  constructor(state: HistoryState, text: string) {
-    const [key, end] = delimitedKeyIn(text, 8);
-    const rest = text.slice(end + 1);
-    this.revision = revisionOf(text);
-    this.key = key;
-    this.#state = state;
-    this.#copy = text[end] === tags.copied ? rest : null;
-    this.#withoutValue = this.#copy === null ? rest.slice(8) : '';
-    this.length = this.#copy?.length ?? revisionOf(rest);
-  }
-
-  *read(): Steps<Uint8Array> {
-    if (this.#copy !== null) return Buffer.from(this.#copy, 'latin1');
-    if (this.#withoutValue !== '') {
-      const version = withValue(keyValue.decode(Buffer.from(this.#withoutValue, 'latin1')), 0);
-      return keyValue.encode(yield* pairOf(this.#state.values, version));
-    }
-    const kv = yield* versionAt(this.#state, this.key, this.revision);
-    if (kv === undefined) throw new Error('a key version disappeared during the backup');
-    return keyValue.encode(kv);
-  }
+function* readLargePair(
+  state: HistoryState,
+  { key, bytes, start, end }: SortRecord,
+): Steps<Uint8Array> {
+  const withoutValue = bytes.subarray(start + 1 + numberBytes, end);
+  const kv =
+    withoutValue.length > 0
+      ? yield* pairOf(state.values, withValue(keyValue.decode(withoutValue), 0))
+      : yield* versionAt(state, key.slice(numberBytes), revisionOf(key));
+  if (kv === undefined) throw new Error('a key version disappeared during the backup');
+  return keyValue.encode(kv);
 }
 
 class SortedPairs {
-  readonly #state: HistoryState;
-  readonly #read: () => Steps<readonly string[]>;
-  #records: readonly string[] = [];
+  readonly #read: () => Steps<readonly SortRecord[]>;
+  #records: readonly SortRecord[] = [];
   #at = 0;
 
-  constructor(state: HistoryState, sort: ExternalSort) {
-    this.#state = state;
+  constructor(sort: ExternalSort) {
     this.#read = sort.reader();
   }
 
-  /** Skips the pairs before `revision`, and returns those of that revision by key. */
-  *putsOf(revision: number): Steps<Map<string, SortedPair>> {
-    const puts = new Map<string, SortedPair>();
-    for (;;) {
-      const pair = yield* this.nextUpTo(revision);
-      if (pair === null) return puts;
-      if (pair.revision === revision) puts.set(pair.key, pair);
+  /** Takes the next records whose revision is below `revision`. */
+  *takeBefore(revision: number, limit: number = Number.POSITIVE_INFINITY): Steps<SortRecord[]> {
+    const taken: SortRecord[] = [];
+    while (taken.length < limit) {
+      if (this.#at === this.#records.length) [this.#records, this.#at] = [yield* this.#read(), 0];
+      const record = this.#records[this.#at];
+      if (record === undefined || revisionOf(record.key) >= revision) break;
+      taken.push(record);
+      this.#at++;
     }
-  }
-
-  /** Returns the next key-value pair, or null if there is none at or before `revision`. */
-  *nextUpTo(revision: number): Steps<SortedPair | null> {
-    if (this.#at === this.#records.length) [this.#records, this.#at] = [yield* this.#read(), 0];
-    const text = this.#records[this.#at];
-    if (text === undefined || revisionOf(text) > revision) return null;
-    this.#at++;
-    return new SortedPair(this.#state, text);
+    return taken;
   }
 }

@@ -8,40 +8,31 @@
 import { realLoop } from '../../../replica/event-loop.ts';
 import { keyValue } from '../../api/kv.ts';
 import { type Change, type Engine, MachineEngine, nodeDisk } from '../../lsm/index.ts';
-import { type BackupEvent, changeOf, isLive, isOld } from '../../mvcc/backup.ts';
+import { changeOf, isLive, isOld } from '../../mvcc/backup.ts';
 import { tombstoneOf } from '../../mvcc/history.ts';
 import { Keyspace } from '../../mvcc/keyspace.ts';
-import type { Bytes, KeyValue } from '../../mvcc/requests.ts';
+import type { KeyValue } from '../../mvcc/requests.ts';
 import { runSync } from '../../mvcc/steps.ts';
-import { hasInlineValue, textOf, withValue } from '../../mvcc/values.ts';
-import {
-  changeKey,
-  delimited,
-  delimitedKeyIn,
-  oldKey,
-  revisionOf,
-  sortable,
-  type Version,
-  valueKey,
-} from '../../mvcc/versions.ts';
-import { defaultThresholds } from '../../tuning/thresholds.ts';
+import { hasInlineValue } from '../../mvcc/values.ts';
+import { changeKey, oldKey, type Version, valueKey } from '../../mvcc/versions.ts';
 import { StoreMachine } from '../machine/store-machine.ts';
 import { pauses } from '../pauses.ts';
 import type { EngineMap } from '../state/engine-map.ts';
 import { EngineVersions } from '../state/engine-versions.ts';
-import {
-  changeFormat,
-  newestFormat,
-  oldFormat,
-  valueFormat,
-  writeLatin1,
-} from '../state/records.ts';
+import { changeFormat, newestFormat, oldFormat, valueFormat } from '../state/records.ts';
 import { Scratch } from '../state/scratch.ts';
-import { ExternalSort } from './external-sort.ts';
+import { ExternalSort, type SortRecord } from './external-sort.ts';
 import { checkFreeSpace } from './free-space.ts';
-import type { Backup, ReadEvent } from './read-backup.ts';
+import type { Backup } from './read-backup.ts';
 import { type OnProgress, type RestoredState, restoreEngineOptions } from './restore-types.ts';
 import { encodeInt64 } from './schema.ts';
+import {
+  addEvent,
+  locationOf,
+  parseEvent,
+  parseLocation,
+  type SortedEvent,
+} from './sorted-events.ts';
 import { blockingTempFile } from './temp-file.ts';
 
 export interface LoadOptions {
@@ -80,24 +71,8 @@ export async function loadBackup(backup: Backup, options: LoadOptions): Promise<
   }
 }
 
-/**
- * The type tags of the external sort's records. A record consists of the user key, the event's key in the `changes`
- * map, and a tag. For a put, the version follows, encoded as the engine stores it. If its value is stored separately,
- * the version is preceded by the offset and the length of the key-value pair in the backup file.
- */
-const tags = { deletion: 'd', inline: 'i', separate: 's' } as const;
-
-interface SortedEvent extends BackupEvent {
-  /** The event's key in `changes`. */
-  readonly at: string;
-  /** The encoded version of a put. */
-  readonly version: string;
-  /** Where the key-value pair is in the backup file. Empty unless the value is stored separately. */
-  readonly location: string;
-}
-
 /** A key of a map, and its encoded value. */
-type MapEntry = readonly [key: string, value: Bytes];
+type MapEntry = readonly [key: string, value: Uint8Array];
 
 /** The target size of a table, in bytes. */
 const targetTableBytes = 8 * 2 ** 20;
@@ -105,61 +80,15 @@ const targetTableBytes = 8 * 2 ** 20;
 /** While an SSTable is being written, the free disk space is checked each time this many bytes have been added. */
 const spaceCheckBytes = 64 * 1024;
 
-/** The length of a `location`: 8 bytes for the offset, and 8 for the size. */
-const locationLength = 16;
-
-/** The length of a key in `changes`. */
-const changeKeyLength = 16;
-
 /** Progress is reported once for this many records. */
 const progressRecords = 64;
 
-/** Returns the end of an event's sort record: see `tags`. */
-function payloadOf({ isDeletion, kv, entry }: ReadEvent): string {
-  if (isDeletion) return tags.deletion;
-  if (kv.value.length < defaultThresholds.apartBytes)
-    return tags.inline + textOf(newestFormat.encode(kv));
-  const location = sortable(entry.offset) + sortable(entry.value.length);
-  return tags.separate + location + textOf(newestFormat.encode(withValue(kv, kv.value.length)));
-}
+const noValue = new Uint8Array(0);
 
-function parseEvent(text: string): SortedEvent {
-  const [key, keyEnd] = delimitedKeyIn(text, 0);
-  const tagAt = keyEnd + changeKeyLength;
-  const versionAt = tagAt + 1 + (text[tagAt] === tags.separate ? locationLength : 0);
-  const at = text.slice(keyEnd, tagAt);
-  return {
-    key,
-    revision: revisionOf(at),
-    isDeletion: text[tagAt] === tags.deletion,
-    at,
-    version: text.slice(versionAt),
-    location: text.slice(tagAt + 1, versionAt),
-  };
-}
-
-/** Begins the records of maps without values. A record with one part would keep its whole event in memory. */
-const keyTag = 'k';
-
-const keyEntry = (text: string): MapEntry => [text.slice(keyTag.length), ''];
-
-const entryIn = (text: string, keyLength: number): MapEntry => [
-  text.slice(0, keyLength),
-  text.slice(keyLength),
+const entryOf = ({ key, bytes, start, end }: SortRecord): MapEntry => [
+  key,
+  start === end ? noValue : bytes.subarray(start, end),
 ];
-
-const changeEntry = (text: string): MapEntry => entryIn(text, changeKeyLength);
-
-/** A key in `old` is a delimited key, followed by a revision of 8 bytes. */
-const oldEntry = (text: string): MapEntry => entryIn(text, delimitedKeyIn(text, 0)[1] + 8);
-
-/** Returns `bytes` in the scratch buffer, unless it is a buffer already. */
-function bytesIn(scratch: Scratch, bytes: Bytes): Uint8Array {
-  if (typeof bytes !== 'string') return bytes;
-  const buffer = scratch.take(bytes.length);
-  writeLatin1(buffer, 0, bytes);
-  return buffer;
-}
 
 class Loader {
   readonly keyspace: Keyspace;
@@ -168,7 +97,6 @@ class Loader {
   readonly #engine: Engine;
   readonly #versions: EngineVersions;
   readonly #options: LoadOptions;
-  readonly #scratch = new Scratch();
   /** One pass over the sorted `events` writes the map `live`, and fills the sorts for the other maps. */
   readonly #sorts: Record<
     'events' | 'keys' | 'old' | 'changes' | 'leased' | 'values',
@@ -203,11 +131,11 @@ class Loader {
       await this.#sortEvents();
       await this.#write(live, this.#liveEntries());
       await sorts.events.close();
-      await this.#write(keys, this.#read(sorts.keys, 'indexing the keys', keyEntry));
-      await this.#write(old, this.#read(sorts.old, 'writing the history', oldEntry));
-      await this.#write(changes, this.#read(sorts.changes, 'indexing the history', changeEntry));
-      await this.#write(leased, this.#read(sorts.leased, 'indexing the leases', keyEntry));
-      const valueEntry = (text: string): MapEntry => this.#valueEntry(text);
+      await this.#write(keys, this.#read(sorts.keys, 'indexing the keys', entryOf));
+      await this.#write(old, this.#read(sorts.old, 'writing the history', entryOf));
+      await this.#write(changes, this.#read(sorts.changes, 'indexing the history', entryOf));
+      await this.#write(leased, this.#read(sorts.leased, 'indexing the leases', entryOf));
+      const valueEntry = (record: SortRecord): MapEntry => this.#valueEntry(record);
       await this.#write(values, this.#read(sorts.values, 'writing the large values', valueEntry));
     } finally {
       for (const sort of Object.values(sorts)) await sort.close();
@@ -220,10 +148,10 @@ class Loader {
     const { events } = this.#sorts;
     let [last, position] = [0, 0];
     for (const event of this.#backup.events()) {
-      const { key, revision, readBytes } = event;
+      const { revision, readBytes } = event;
       position = revision === last ? position + 1 : 0;
       last = revision;
-      runSync(events.add(delimited(key), changeKey(revision, position), payloadOf(event)));
+      runSync(addEvent(events, event, position));
       if (events.count % progressRecords !== 1) continue;
       this.#options.onProgress('sorting the keys', readBytes, this.#backup.file.bytes);
       await pause();
@@ -257,8 +185,8 @@ class Loader {
     if (!isLive(event, next)) return false;
     const { key, lease } = this.#keep(event);
     this.keyCount++;
-    runSync(this.#sorts.keys.add(keyTag, key));
-    if (lease !== 0n) runSync(this.#sorts.leased.add(keyTag, encodeInt64(lease), key));
+    runSync(this.#sorts.keys.add(key));
+    if (lease !== 0n) runSync(this.#sorts.leased.add(encodeInt64(lease) + key));
     return true;
   }
 
@@ -271,53 +199,57 @@ class Loader {
     if (event.revision >= compactRevision) {
       const change = changeOf(event, previous, (put) => this.#pairOf(put));
       if (change.hidden !== undefined) this.keyspace.sizes.add(change.hidden);
-      runSync(this.#sorts.changes.add(event.at, textOf(changeFormat.encode(change))));
+      const at = changeKey(event.revision, event.position);
+      runSync(this.#sorts.changes.add(at, changeFormat.encode(change)));
     }
     if (!isOld(event, next, compactRevision)) return;
-    const version = textOf(oldFormat.encode(this.#keep(event)));
+    const version = oldFormat.encode(this.#keep(event));
     runSync(this.#sorts.old.add(oldKey(event.key, event.revision), version));
   }
 
   /** Counts the size of an event's version, and queues a separately stored value to be written later. */
   #keep(event: SortedEvent): Version {
-    const { key, revision, location } = event;
     const version = this.#versionOf(event);
     this.keyspace.sizes.add(version);
-    if (location !== '')
-      runSync(this.#sorts.values.add(sortable(revision), delimited(key), location));
+    if (!hasInlineValue(version))
+      runSync(this.#sorts.values.add(valueKey(version), locationOf(event)));
     return version;
   }
 
   #versionOf({ key, revision, isDeletion, version }: SortedEvent): Version {
     if (isDeletion) return tombstoneOf(key, revision);
-    return newestFormat.decode(key, bytesIn(this.#scratch, version));
+    return newestFormat.decode(key, version);
   }
 
   #pairOf(event: SortedEvent): KeyValue {
     const version = this.#versionOf(event);
-    return hasInlineValue(version) ? version : this.#pairAt(event.location);
+    return hasInlineValue(version) ? version : this.#pairAt(locationOf(event));
   }
 
-  #pairAt(location: string): KeyValue {
-    const [offset, length] = [revisionOf(location), revisionOf(location.slice(8))];
+  #pairAt(location: Buffer): KeyValue {
+    const { offset, length } = parseLocation(location);
     return keyValue.decode(this.#backup.file.read(offset, length));
   }
 
-  #valueEntry(text: string): MapEntry {
-    const kv = this.#pairAt(text.slice(-locationLength));
-    return [valueKey(kv), Buffer.from(valueFormat.encode(kv.value))];
+  #valueEntry({ key, bytes, start, end }: SortRecord): MapEntry {
+    const { value } = this.#pairAt(bytes.subarray(start, end));
+    return [key, Buffer.from(valueFormat.encode(value))];
   }
 
   /** Finishes a sort, and yields its parsed records. */
-  *#read<Item>(sort: ExternalSort, step: string, parse: (text: string) => Item): Iterable<Item> {
+  *#read<Item>(
+    sort: ExternalSort,
+    step: string,
+    parse: (record: SortRecord) => Item,
+  ): Iterable<Item> {
     runSync(sort.finish());
     const read = sort.reader();
     let done = 0;
     for (let records = runSync(read()); records.length > 0; records = runSync(read())) {
-      for (const text of records) {
+      for (const record of records) {
         if (done % progressRecords === 0) this.#options.onProgress(step, done, sort.count);
         done++;
-        yield parse(text);
+        yield parse(record);
       }
     }
   }
@@ -328,7 +260,7 @@ class Loader {
     let step = iterator.next();
     let failure: unknown;
     const { directory } = this.#options;
-    const [keyMemory, valueMemory] = [new Scratch(), new Scratch()];
+    const keyMemory = new Scratch();
     function* table(): Iterable<Change> {
       let checkedUntil = 0;
       try {
@@ -345,7 +277,7 @@ class Loader {
             // any of them to disk yet.
             checkFreeSpace(directory, checkedUntil);
           }
-          yield [map.keyOf(key, keyMemory.take(1 + key.length)), bytesIn(valueMemory, value)];
+          yield [map.keyOf(key, keyMemory.take(1 + key.length)), value];
         }
       } catch (error) {
         // Rethrow the error later, outside the storage engine, which would mistake it for a disk failure.

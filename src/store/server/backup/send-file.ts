@@ -16,17 +16,13 @@ export type SendBlob = (blob: Buffer, remainingBytes: number) => Promise<void> |
 /** The size of the chunks in which a backup is sent. etcd uses the same size. */
 const blobBytes = 32 * 1024;
 
-/** The number of entries to add to the page layout before yielding to other work. */
-const entriesPerStep = 200;
-
 export function* sendFile(contents: BackupContents, send: SendBlob): Steps<void> {
   const planner = new Planner();
-  let planned = 0;
   for (const bucket of bucketNames) {
     planner.bucket(bucket);
-    yield* contents.visit(bucket, function* (key, { length }) {
-      planner.entry(key, length);
-      if (++planned % entriesPerStep === 0) yield;
+    yield* contents.visit(bucket, function* (entries) {
+      for (const { key, value } of entries) planner.entry(key, value.length);
+      yield;
     });
   }
   const writer = new BoltWriter(planner.finish());
@@ -34,9 +30,12 @@ export function* sendFile(contents: BackupContents, send: SendBlob): Steps<void>
   yield* blobs.add(writer.headerPages());
   for (const bucket of bucketNames) {
     yield* blobs.add(writer.bucket(bucket));
-    yield* contents.visit(bucket, function* (key, value) {
-      const pages = writer.entry({ key, value: yield* value.read() });
-      if (pages !== null) yield* blobs.add(pages);
+    yield* contents.visit(bucket, function* (entries) {
+      for (const { key, value } of entries) {
+        const bytes = value instanceof Uint8Array ? value : yield* value.read();
+        const pages = writer.entry({ key, value: bytes });
+        if (pages !== null) yield* blobs.add(pages);
+      }
     });
   }
   yield* blobs.add(writer.finish());

@@ -178,21 +178,28 @@ test('a restore can load only the latest revision, without history', async () =>
   }
 });
 
-test('the external sort returns all strings in order on every read, and leaves no temporary file', async () => {
+test('the external sort is stable, returns all records on every read, and leaves no temporary file', async () => {
   const random = createRandom(1);
   const character = (): string => '\0\x01a\x80\xff'[nextInteger(random, 0, 5)] ?? '';
-  const strings = Array.from({ length: 5000 }, (_, at) =>
-    Array.from({ length: at % 1000 === 0 ? 70_000 : at % 9 }, character).join(''),
-  );
-  for (const runBytes of [2000, 100_000, 1e9]) {
+  const textOf = (length: number): string => Array.from({ length }, character).join('');
+  const records = Array.from({ length: 5000 }, (_, at) => ({
+    key: textOf(at % 1000 === 0 ? 70_000 : at % 9),
+    value: textOf(at % 900 === 0 ? 70_000 : at % 7),
+  }));
+  const expected = records.toSorted((a, b) => Number(a.key > b.key) - Number(a.key < b.key));
+  for (const runBytes of [2000, 100_000, 1e7]) {
     const sortDirectory = mkdtempSync(join(directory, 'sort-'));
     const sort = new ExternalSort(blockingTempFile(sortDirectory), runBytes);
-    for (const text of strings) runSync(sort.add(text));
+    for (const { key, value } of records)
+      runSync(sort.add(key, value.slice(0, 2), Buffer.from(value.slice(2), 'latin1')));
     runSync(sort.finish());
     for (const read of [sort.reader(), sort.reader()]) {
-      const found: string[] = [];
-      for (let part = runSync(read()); part.length > 0; part = runSync(read())) found.push(...part);
-      assert.deepEqual(found, strings.toSorted());
+      const found: typeof records = [];
+      for (let part = runSync(read()); part.length > 0; part = runSync(read())) {
+        for (const { key, bytes, start, end } of part)
+          found.push({ key, value: bytes.toString('latin1', start, end) });
+      }
+      assert.deepEqual(found, expected);
     }
     assert.deepEqual(readdirSync(sortDirectory), []);
     await sort.close();

@@ -45,6 +45,32 @@ test('the store simulator detects a read that waits for a slot although no read 
   assert.match(await firstViolation(plan, 1), /^a request is rejected only under overload/);
 });
 
+test('the store simulator detects a range deletion that waits for a slot although no other is ahead of it', async (t) => {
+  const plan: PlanOverrides = {
+    capacities: [4_000_000, 4_000_000, 4_000_000],
+    gapMs: 500,
+    thresholds: { stepKeys: 1, quickSteps: 0 },
+    steps: ['fill', 'fill', 'clear'],
+  };
+  assert.equal(await firstViolation(plan, 1), 'nothing');
+  // Only the move to a long slot fails, so the estimate reaches the mode that the exemption requires.
+  const { tryAcquire } = ReadSlots.prototype;
+  const hasSlot = new WeakSet<object>();
+  t.mock.method(
+    ReadSlots.prototype,
+    'tryAcquire',
+    function (this: ReadSlots, ...[call]: Parameters<typeof tryAcquire>) {
+      if (hasSlot.has(call)) return null;
+      hasSlot.add(call);
+      return tryAcquire.call(this, call);
+    },
+  );
+  assert.match(
+    await firstViolation(plan, 1),
+    /^a request is rejected only under overload.*DeleteRange/,
+  );
+});
+
 test('the store simulator detects a leak in a memory pool', async (t) => {
   t.mock.method(MemoryShare.prototype, 'release', () => {});
   assert.match(await firstViolation(readsAndWrites, 1), /holds [1-9]\d* bytes for requests/);

@@ -40,7 +40,8 @@ export interface CompletedCall<Response> {
    * timeout or the member was faulty.
    */
   readonly hasWaited: boolean;
-  readonly call: Omit<FailedCall, 'error'>;
+  /** `earlier` are the calls that were open when this one began. */
+  readonly call: Omit<FailedCall, 'error'> & { readonly earlier: readonly OpenCall[] };
 }
 
 /** Returns the model states during the RPC whose revision matches the response header. Empty if the RPC failed. */
@@ -62,6 +63,8 @@ interface OpenCall {
   readonly process: MemberProcess;
   readonly operation: RejectableWrite & Pick<Operation, 'method'>;
   readonly startMs: number;
+  /** When the response arrived. Infinite until then. */
+  endMs: number;
 }
 
 /** The client's timeout, which is longer than a member's request timeout. */
@@ -81,6 +84,9 @@ const isRead = ({ method, changes }: OpenCall['operation']): boolean =>
   method.startsWith('KV/Range') ||
   (method === 'KV/Txn' &&
     !(changes && operationsIn(changes).some((it) => it.requestPut || it.requestDeleteRange)));
+
+const deletesRange = ({ changes }: RejectableWrite): boolean =>
+  changes !== undefined && operationsIn(changes).some((it) => it.requestDeleteRange?.rangeEnd);
 
 /** Whether an error is NOSPACE. Only the prefix is compared, because advice may be appended to the message. */
 export const isNoSpace = ({ message }: CallError): boolean =>
@@ -139,6 +145,7 @@ export class Client {
       process: this.connection.process,
       operation,
       startMs,
+      endMs: Number.POSITIVE_INFINITY,
     };
     const messages: Buffer[] = [];
     const { method, timeoutMs = timeoutOf(this.context.plan) } = operation;
@@ -150,12 +157,14 @@ export class Client {
       requestBytes: request.length,
       startMs,
       timeoutMs,
+      earlier: [...openCalls],
     };
     world.log(open.text);
     openCalls.add(open);
     return new Promise((resolve) => {
       const onEnd = (error: CallError | null): void => {
         openCalls.delete(open);
+        open.endMs = world.clock.now();
         const reply = error
           ? { error }
           : {
@@ -304,7 +313,7 @@ export class Client {
         frontend.machine.leases.bytes > process.thresholds.leasesBytes
       )
         world.recordExemption('leaseLimit');
-      else if (this.#hasWaitedForLongRead(call)) world.recordExemption('longRead');
+      else if (this.#hasWaitedForScan(call)) world.recordExemption('longRead');
       else rejections.checkOverloaded({ ...call, error });
       return true;
     }
@@ -316,19 +325,22 @@ export class Client {
   }
 
   /**
-   * Whether a read has queued behind a scan that is still running. With steps of one key and the slow event loop of a
-   * busy member, scanning a thousand keys can outlast a timeout.
+   * Whether a call has queued behind a scan that is still running: a read behind a read, or the size estimate of a write
+   * behind that of a range deletion. With steps of one key and the slow event loop of a busy member, scanning a thousand
+   * keys can outlast a timeout.
    */
-  #hasWaitedForLongRead(call: CompletedCall<unknown>['call']): boolean {
+  #hasWaitedForScan(call: CompletedCall<unknown>['call']): boolean {
     const { startMs, timeoutMs } = call;
-    const { world, openCalls } = this.context;
+    const nowMs = this.context.world.clock.now();
+    const isScan = call.isRead ? isRead : deletesRange;
+    // The end of a scan can itself cause the rejection, if too little time is left for the next.
     const isAhead = (open: OpenCall): boolean =>
-      open.process === this.connection.process && open.startMs <= startMs && isRead(open.operation);
+      open.process === this.connection.process && open.endMs >= nowMs && isScan(open.operation);
     return (
-      call.isRead &&
-      world.clock.now() - startMs >= timeoutMs / 2 &&
+      call.method.startsWith('KV/') &&
+      nowMs - startMs >= timeoutMs / 2 &&
       hasReached(this.connection.process, 'a read waits for a long slot', startMs) &&
-      openCalls.values().some(isAhead)
+      call.earlier.some(isAhead)
     );
   }
 

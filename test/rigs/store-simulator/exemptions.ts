@@ -18,7 +18,7 @@ export const exemptions = {
     'the outcome of a grant with a chosen ID is unknown, because its lease has ended before the response',
   shortDeadline: 'a call with a short timeout is dropped after at least half of that time',
   longRead:
-    'a read is dropped after half of its timeout, while it waits for the slot of an earlier long read',
+    'after half of its timeout, a read still waits for the slot of an earlier long read, or the size estimate of a write for that of a range deletion',
   memoryLimit: 'a request is rejected because a memory pool is exhausted',
   leaseLimit: 'a request is rejected because the leases exceed their memory budget',
   invalidToken: 'an auth token is rejected, because a member loses its tokens when it restarts',

@@ -140,3 +140,9 @@ test('a follower sheds a write while a flood keeps the leader seconds behind its
   assert.equal(violation, null);
   assert.ok(exempted.has('slowApply'));
 });
+
+test('a write that waits too long for the size estimates of range deletions is rejected, and service recovers', async () => {
+  const { violation, exempted } = await simulateStore(20_100_036);
+  assert.equal(violation, null);
+  assert.ok(exempted.has('longRead'));
+});

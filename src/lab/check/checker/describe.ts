@@ -1,5 +1,6 @@
 /** Describes a verdict as text for a terminal. */
 
+import { describeProcess } from '../../model/workload/manual-process.ts';
 import type { CheckResult, Counterexample, KeyResult, Placement } from './check.ts';
 import type { Contents, Moment, Operation, Value } from './history.ts';
 
@@ -126,7 +127,7 @@ type Row = readonly string[];
 function rowOf(operation: Operation): Row {
   const { process, invoked, completed } = operation;
   return [
-    `process ${process}`,
+    describeProcess(process),
     showOperation(operation),
     showPositions(invoked, completed),
     showTimes(invoked, completed),

@@ -1,5 +1,6 @@
 /** Formats client operations for the messages that explain a verdict. */
 
+import { describeProcess } from '../../model/workload/manual-process.ts';
 import type { Call } from '../checker/index.ts';
 import type { TracedCall } from './calls-of.ts';
 import type { CheckContext } from './workload-definition.ts';
@@ -14,7 +15,7 @@ export function describeClient(call: Call, context: CheckContext): string {
   const at = node === null ? '' : ` at ${node}`;
   const lines =
     completed === undefined ? `line ${invoked.line}` : `lines ${invoked.line}–${completed.line}`;
-  return `process ${process}${at} (${lines})`;
+  return `${describeProcess(process)}${at} (${lines})`;
 }
 
 /** The node that got the request; null when the nodes are not known. */

@@ -5,6 +5,7 @@ import {
   describeResult,
   readJepsenHistory,
 } from '../../../../src/lab/check/checker/index.ts';
+import { firstManualProcess } from '../../../../src/lab/model/workload/manual-process.ts';
 import { Recorder } from './recorder.ts';
 import { timeline } from './timeline.ts';
 
@@ -96,4 +97,12 @@ test('describeResult limits the length of its output', () => {
   assert.match(description, /and 488 invoked before these/);
   assert.ok(description.split('\n').length < 150);
   assert.ok(description.split('\n').every((line) => line.length < 1000));
+});
+
+test('describeResult calls the sender of a manual request "you"', () => {
+  const history = timeline('|--read 1--|').map((it) => ({
+    ...it,
+    process: firstManualProcess + 7,
+  }));
+  assert.match(describeResult(checkHistory(history)), /^ {2}you {2}read 1 /m);
 });

@@ -1,5 +1,6 @@
 /** Formats the result of a Kafka workload check for a terminal. */
 
+import { describeProcess } from '../../../model/workload/manual-process.ts';
 import { type KafkaAnomaly, type KafkaAnomalyName, kafkaMeaningOf } from './anomaly.ts';
 import type { KafkaResult } from './check.ts';
 import { operationLabel } from './check-log.ts';
@@ -45,7 +46,7 @@ function show(operation: KafkaOperation, key: string): string {
   const suffix = outcome === 'ok' ? '' : ` (${outcome})`;
   const phase = isFinal ? ', at the end' : '';
   const end = outcome === 'ok' ? (completed?.line ?? '') : '';
-  return `${describeOperation(operation, key)}${suffix}   process ${process}, lines ${invoked.line}–${end}${phase}`;
+  return `${describeOperation(operation, key)}${suffix}   ${describeProcess(process)}, lines ${invoked.line}–${end}${phase}`;
 }
 
 function describeOperation(operation: KafkaOperation, key: string): string {

@@ -1,5 +1,6 @@
 /** Formats the result of a transaction check for a terminal. */
 
+import { describeProcess } from '../../../model/workload/manual-process.ts';
 import type { Anomaly, CycleAnomaly, VersionCycle, VersionStep } from './anomaly.ts';
 import type { FoundAnomaly, TransactionsResult } from './check.ts';
 import {
@@ -247,7 +248,7 @@ function showTransaction(kind: Kind, transaction: AnyTransaction): string {
   const lines = `lines ${invoked.line}–${end?.line ?? ''}`;
   const times =
     invoked.timeNs === undefined ? '' : `, ${seconds(invoked.timeNs)}–${seconds(end?.timeNs)} s`;
-  return `${shown.join(', ')}${suffix}   process ${process}, ${lines}${times}`;
+  return `${shown.join(', ')}${suffix}   ${describeProcess(process)}, ${lines}${times}`;
 }
 
 function showOperation(kindOfHistory: Kind, operation: MicroOperation<unknown>): string {

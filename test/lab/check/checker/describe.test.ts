@@ -6,6 +6,7 @@ import {
   readJepsenHistory,
 } from '../../../../src/lab/check/checker/index.ts';
 import { firstManualProcess } from '../../../../src/lab/model/workload/manual-process.ts';
+import { readJsonlHistory } from './json-lines.ts';
 import { Recorder } from './recorder.ts';
 import { timeline } from './timeline.ts';
 
@@ -100,9 +101,11 @@ test('describeResult limits the length of its output', () => {
 });
 
 test('describeResult calls the sender of a manual request "you"', () => {
-  const history = timeline('|--read 1--|').map((it) => ({
-    ...it,
-    process: firstManualProcess + 7,
-  }));
+  const read = { process: firstManualProcess + 7, f: 'read', key: 'x' };
+  const events = [
+    { ...read, type: 'invoke', value: null },
+    { ...read, type: 'ok', value: 1 },
+  ];
+  const history = readJsonlHistory(events.map((event) => JSON.stringify(event)));
   assert.match(describeResult(checkHistory(history)), /^ {2}you {2}read 1 /m);
 });

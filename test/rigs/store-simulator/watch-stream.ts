@@ -14,12 +14,11 @@ import { codes } from '../../../src/store/rpc/grpc/status.ts';
 import { checkWatchEvents } from '../store-test/checker/checker.ts';
 import { filterByRange } from '../store-test/checker/model.ts';
 import type { StoreEvent } from '../store-test/checker/timeline.ts';
-import type { Client } from './client.ts';
+import type { Client, CompletedCall } from './client.ts';
 import type { CallError, Sender } from './connection.ts';
 import type { Exemption } from './exemptions.ts';
 import type { MemberProcess } from './machine.ts';
 import type { Operation } from './operations.ts';
-import type { FailedCall } from './rejections.ts';
 import { isAllowed } from './users-model.ts';
 import { show } from './world.ts';
 
@@ -143,7 +142,7 @@ export class WatchStream {
   }
 
   /** Describes the stream as a call that begins now, because only a current cause justifies an error. */
-  #asCall(requestBytes = 0): Omit<FailedCall, 'error'> {
+  #asCall(requestBytes = 0): CompletedCall<unknown>['call'] {
     const { connection, context, name } = this.client;
     return {
       isRead: true,
@@ -153,6 +152,7 @@ export class WatchStream {
       requestBytes,
       startMs: context.world.clock.now(),
       timeoutMs: Number.POSITIVE_INFINITY,
+      earlier: [],
     };
   }
 

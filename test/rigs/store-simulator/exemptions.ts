@@ -10,7 +10,8 @@ export const exemptions = {
   noLeader: 'a call fails because its member does not know the current leader',
   fullDiskOnPath:
     'a call fails while its member, the leader, or half of the voters are low on disk space',
-  slowApply: 'a call fails because a member that it needs takes seconds to apply committed entries',
+  slowApply:
+    'a call fails because a member that it needs takes seconds to apply committed entries, or to receive them in a snapshot',
   unsafeMembership: 'a membership change is rejected while a member has a fault',
   omittedResult:
     'the outcome of a write is unknown, because the results of its batch are too large',

@@ -8,7 +8,7 @@ import { type FailedCall, RejectionRules } from './rejections.ts';
 function verdictOf(
   check: 'checkUnavailable' | 'checkOverloaded',
   call: Pick<FailedCall, 'isRead'>,
-  { omitting = '', lowOnSpace = '', lagging = '', waitedMs = 10 },
+  { omitting = '', lowOnSpace = '', lagging = '', waitedMs = 10, stalled = '', mode = 'replicate' },
 ): string {
   let verdict = '';
   const machines = ['n1', 'n2', 'n3'].map((name) => ({
@@ -16,7 +16,14 @@ function verdictOf(
     process: {
       name,
       isFaulty: () => false,
-      member: { replica: { machineLoad: { delayMs: name === lagging ? 1000 : 999 } } },
+      member: {
+        node: name,
+        outage: name === stalled ? 'stalled' : null,
+        replica: {
+          machineLoad: { delayMs: name === lagging ? 1000 : 999 },
+          status: () => ({ peers: ['n2', 'n3'].map((peer) => ({ peer, mode })) }),
+        },
+      },
       reachedMs: new Map(name === omitting ? [['a result is omitted', 5]] : []),
     },
   }));
@@ -65,4 +72,13 @@ test('an apply backlog excuses only a call that waits for it, and only after hal
   assert.match(verdict(false, 'n1', 3400), /only for a cause/);
   assert.match(verdict(true, 'n1', 7000), /only for a cause/);
   assert.match(verdict(false, 'n3', 7000), /only for a cause/);
+});
+
+test('a member that is out of service without a fault is excused only while it receives a snapshot', () => {
+  const verdict = (stalled: string, mode: string): string =>
+    verdictOf('checkUnavailable', { isRead: true }, { stalled, mode });
+  assert.equal(verdict('n2', 'snapshot'), 'slowApply');
+  assert.match(verdict('n2', 'replicate'), /only for a cause/);
+  assert.match(verdict('n3', 'snapshot'), /only for a cause/);
+  assert.match(verdict('', 'snapshot'), /only for a cause/);
 });

@@ -85,10 +85,18 @@ export class RejectionRules {
     if (!isRead && answering.some((it) => hasReached(it, 'a result is omitted', startMs)))
       return 'omittedResult';
     if (method.startsWith('Cluster/') && faulty.length > 0) return 'unsafeMembership';
-    if (this.#disrupts([...faulty, ...machines.filter(isSlowToApply)], connection))
-      return 'slowApply';
+    const slow = machines.filter((it) => isSlowToApply(it) || this.#awaitsSnapshot(it));
+    if (this.#disrupts([...faulty, ...slow], connection)) return 'slowApply';
     const short = machines.filter((it) => this.#space.isLowOnSpace(it));
     return this.#disrupts([...faulty, ...short], connection) ? 'fullDiskOnPath' : null;
+  }
+
+  /** Whether a member went out of service during a snapshot transfer. A flood of writes can prolong that for seconds. */
+  #awaitsSnapshot({ process }: Machine): boolean {
+    const member = process?.member;
+    if (member?.outage !== 'stalled') return false;
+    const peers = this.#cluster.leader?.process?.member?.replica.status().peers ?? [];
+    return peers.some(({ peer, mode }) => peer === member.node && mode === 'snapshot');
   }
 
   /** Whether a call needs one of these members: they include its member or the leader, or the rest is not a quorum. */

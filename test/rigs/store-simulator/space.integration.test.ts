@@ -146,3 +146,9 @@ test('a write that waits too long for the size estimates of range deletions is r
   assert.equal(violation, null);
   assert.ok(exempted.has('longRead'));
 });
+
+test('a follower leaves service while a flood keeps replacing the snapshot that it receives, and recovers', async () => {
+  const { violation, exempted } = await simulateStore(20_100_204);
+  assert.equal(violation, null);
+  assert.ok(exempted.has('slowApply'));
+});

@@ -172,9 +172,11 @@ export class Audit {
 
   async #waitFor(isOver: () => boolean, what: () => string): Promise<void> {
     const { world, modelHistory, plan } = this.#context;
-    // The timeout allows for sending the whole log to a member, and for many sequential RPCs.
+    // The timeout allows for sending the whole log to a member, for many sequential RPCs, and for a watch that reads
+    // the history from disk, one revision at a time.
     const timeoutMs =
       40_000 +
+      50 * modelHistory.model.state.revision +
       4 * gracePeriodMs(plan.network) +
       2 * transferMs(plan.network, modelHistory.loggedBytes);
     if (await world.until(isOver, timeoutMs)) return;

@@ -8,7 +8,16 @@ import { type FailedCall, RejectionRules } from './rejections.ts';
 function verdictOf(
   check: 'checkUnavailable' | 'checkOverloaded',
   call: Pick<FailedCall, 'isRead'>,
-  { omitting = '', lowOnSpace = '', lagging = '', waitedMs = 10, stalled = '', mode = 'replicate' },
+  {
+    omitting = '',
+    lowOnSpace = '',
+    lagging = '',
+    waitedMs = 10,
+    stalled = '',
+    mode = 'replicate',
+    faulty = '',
+    durableIndex = 9,
+  },
 ): string {
   let verdict = '';
   const machines = ['n1', 'n2', 'n3'].map((name) => ({
@@ -21,21 +30,25 @@ function verdictOf(
         outage: name === stalled ? 'stalled' : null,
         replica: {
           machineLoad: { delayMs: name === lagging ? 1000 : 999 },
-          status: () => ({ peers: ['n2', 'n3'].map((peer) => ({ peer, mode })) }),
+          status: () => ({
+            lastIndex: 9,
+            durableIndex,
+            peers: ['n2', 'n3'].map((peer) => ({ peer, mode })),
+          }),
         },
       },
       reachedMs: new Map(name === omitting ? [['a result is omitted', 5]] : []),
     },
   }));
   const world = {
-    clock: { now: () => waitedMs },
+    clock: { now: () => waitedMs, every: (_: number, poll: () => void) => poll() },
     recordExemption: (name: string) => (verdict = name),
     fail: (rule: string) => (verdict = rule),
   };
   const cluster = {
     machines,
     leader: machines[0],
-    activeFaults: { has: () => false },
+    activeFaults: { has: (name: string) => name === faulty },
     elections: { wasLeaderless: () => false },
     isMinority: () => true,
   };
@@ -81,4 +94,13 @@ test('a member that is out of service without a fault is excused only while it r
   assert.match(verdict('n2', 'replicate'), /only for a cause/);
   assert.match(verdict('n3', 'snapshot'), /only for a cause/);
   assert.match(verdict('', 'snapshot'), /only for a cause/);
+});
+
+test('a fault of the leader excuses a rejected write only while its log is not durable', () => {
+  const verdict = (isRead: boolean, faulty: string, durableIndex: number): string =>
+    verdictOf('checkOverloaded', { isRead }, { faulty, durableIndex });
+  assert.equal(verdict(false, 'n1', 8), 'faultOnPath');
+  assert.match(verdict(false, 'n1', 9), /only under overload/);
+  assert.match(verdict(false, 'n3', 8), /only under overload/);
+  assert.match(verdict(true, 'n1', 8), /only under overload/);
 });

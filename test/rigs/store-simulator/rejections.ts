@@ -38,19 +38,26 @@ function isShortOfMemory({ connection, requestBytes }: FailedCall): boolean {
   return isFull(calls) || isFull(requests) || answers.wasExhausted;
 }
 
-/** Whether a member is overloaded: it applies entries a second or more after their commit. */
-const hasApplyBacklog = (process: MemberProcess | null | undefined): boolean =>
-  (process?.member?.replica.machineLoad.delayMs ?? 0) >= 1000;
+/** A member is overloaded while it applies entries this long after their commit. */
+const applyBacklogMs = 1000;
 
 export class RejectionRules {
   readonly #world: World;
   readonly #cluster: Cluster;
   readonly #space: SpaceRules;
+  /** When each process was last seen to be overloaded. */
+  readonly #backlogMs = new Map<MemberProcess | null | undefined, number>();
 
   constructor(world: World, cluster: Cluster, space: SpaceRules) {
     this.#world = world;
     this.#cluster = cluster;
     this.#space = space;
+    world.clock.every(100, () => {
+      for (const { process } of cluster.machines) {
+        if ((process?.member?.replica.machineLoad.delayMs ?? 0) >= applyBacklogMs)
+          this.#backlogMs.set(process, world.clock.now());
+      }
+    });
   }
 
   /** @param knownCause a cause that is particular to the operation */
@@ -65,12 +72,15 @@ export class RejectionRules {
     this.#require(cause ?? this.#causeAtLeader(call), rule, call);
   }
 
-  /** A leader refuses a forwarded command for which it has no disk space. */
-  #causeAtLeader({ connection, method, isRead }: FailedCall): Exemption | null {
+  /** A leader refuses commands while a fault holds up the writes of its log, and forwarded ones for which it has no disk space. */
+  #causeAtLeader({ connection, method, isRead, startMs }: FailedCall): Exemption | null {
     if (isRead || !/^KV\/(Put|DeleteRange|Txn|Compact)$|^Lease\/Lease(Grant|Revoke)$/.test(method))
       return null;
-    const { leader } = this.#cluster;
-    const isForwarded = leader !== null && leader.name !== connection.process.name;
+    const { leader, activeFaults } = this.#cluster;
+    if (leader === null) return null;
+    const { lastIndex = 0, durableIndex = 0 } = leader.process?.member?.replica.status() ?? {};
+    if (durableIndex < lastIndex && activeFaults.has(leader.name, startMs)) return 'faultOnPath';
+    const isForwarded = leader.name !== connection.process.name;
     return isForwarded && this.#space.isLowOnSpace(leader) ? 'fullDiskOnPath' : null;
   }
 
@@ -114,7 +124,8 @@ export class RejectionRules {
     if (timeoutMs < requestTimeoutMs) return 'shortDeadline';
     // The result of a write comes from the leader's state machine.
     const applying = [connection.process, isRead ? null : this.#cluster.leader?.process];
-    return applying.some(hasApplyBacklog) ? 'slowApply' : null;
+    const hadBacklog = applying.some((it) => (this.#backlogMs.get(it) ?? -1) >= startMs);
+    return hadBacklog ? 'slowApply' : null;
   }
 
   #require(cause: Exemption | null, rule: string, call: FailedCall): void {

@@ -134,21 +134,3 @@ test('a follower that a flood of writes has taken out of service catches up befo
   assert.equal(violation, null);
   assert.ok(trace.some((line) => line.includes('the member is not keeping up with the log')));
 });
-
-test('a follower sheds a write while a flood keeps the leader seconds behind its log, and service recovers', async () => {
-  const { violation, exempted } = await simulateStore(19_100_352);
-  assert.equal(violation, null);
-  assert.ok(exempted.has('slowApply'));
-});
-
-test('a write that waits too long for the size estimates of range deletions is rejected, and service recovers', async () => {
-  const { violation, exempted } = await simulateStore(20_100_036);
-  assert.equal(violation, null);
-  assert.ok(exempted.has('longRead'));
-});
-
-test('a follower leaves service while a flood keeps replacing the snapshot that it receives, and recovers', async () => {
-  const { violation, exempted } = await simulateStore(20_100_204);
-  assert.equal(violation, null);
-  assert.ok(exempted.has('slowApply'));
-});

@@ -1,0 +1,27 @@
+/** Runs in which a member rightly rejects calls or is slow. Each must pass the final audit, so service recovers. */
+
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { simulateStore } from './run.ts';
+
+for (const [seed, exemption, behaviour] of [
+  [19_100_352, 'slowApply', 'a follower sheds a write while the leader is seconds behind its log'],
+  [20_100_608, 'slowApply', 'a follower sheds a write just after it has caught up with its log'],
+  [
+    20_100_204,
+    'slowApply',
+    'a follower leaves service while a flood replaces the snapshot that it receives',
+  ],
+  [20_100_036, 'longRead', 'a write is rejected behind the size estimates of range deletions'],
+  [20_100_703, 'faultOnPath', 'a leader with a frozen disk rejects writes when its log is full'],
+] as const) {
+  test(behaviour, async () => {
+    const { violation, exempted } = await simulateStore(seed);
+    assert.equal(violation, null);
+    assert.ok(exempted.has(exemption));
+  });
+}
+
+test('the audit waits for a watch that reads a long history one revision at a time', async () => {
+  assert.equal((await simulateStore(20_100_630)).violation, null);
+});

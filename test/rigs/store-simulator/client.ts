@@ -62,7 +62,6 @@ interface OpenCall {
   readonly text: string;
   readonly process: MemberProcess;
   readonly operation: RejectableWrite & Pick<Operation, 'method'>;
-  readonly startMs: number;
   /** When the response arrived. Infinite until then. */
   endMs: number;
 }
@@ -144,7 +143,6 @@ export class Client {
       text: `${this.name}: ${operation.text}`,
       process: this.connection.process,
       operation,
-      startMs,
       endMs: Number.POSITIVE_INFINITY,
     };
     const messages: Buffer[] = [];

@@ -96,11 +96,10 @@ export function* visitKeyBucket(
         }
       }
       const put = puts.get(key);
-      const value = isDeletion
-        ? keyValue.encode({ key })
-        : put === undefined
-          ? yield* overwrittenPair(state, at, key)
-          : pairIn(state, put);
+      let value: BucketEntry['value'] | null;
+      if (isDeletion) value = keyValue.encode({ key });
+      else if (put !== undefined) value = pairIn(state, put);
+      else value = yield* overwrittenPair(state, at, key);
       if (value !== null) entries.push({ key: nextKey(revision, isDeletion), value });
     }
     yield* visitor(entries);

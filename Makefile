@@ -72,7 +72,7 @@ tools: ## install the Debian packages that `make integration` needs; run it as r
 
 ##@ Search for bugs
 
-soak: check-node ## run 1,000 seeds of each of the four simulators, in about two and a half hours; or make soak SEEDS=1..100000
+soak: check-node ## run 1,000 seeds of each of the four simulators, in about two hours; or make soak SEEDS=1..100000
 	bin/raftwright simulate --seeds $(or $(SEEDS),1..1000)
 	bin/raftwright simulate --seeds $(or $(SEEDS),1..200) --set settings.preVote=false --set settings.checkQuorum=false
 	bin/raftwright simulate --identity --seeds $(or $(SEEDS),1..1000)

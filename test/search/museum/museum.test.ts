@@ -4,8 +4,10 @@ import assert from 'node:assert/strict';
 import { existsSync, readFileSync } from 'node:fs';
 import { test } from 'node:test';
 import { repositoryFile } from '../../support/process.ts';
+import { integrationTest } from '../../support/tiers.ts';
 import { control, seededBugs, wellKnownCount } from './bugs/index.ts';
 import { detectors } from './detectors/index.ts';
+import { MutantBuilder } from './mutant-builder.ts';
 import { renderPage } from './page.ts';
 import { isCaught, readRecord } from './record.ts';
 import { mutate, StaleBugError } from './seeded-bug.ts';
@@ -14,6 +16,10 @@ test('every seeded bug applies to the current source', () => {
   for (const bug of [control, ...seededBugs]) {
     mutate(bug, readFileSync(repositoryFile(`src/${bug.file}`), 'utf8'));
   }
+});
+
+integrationTest('every seeded bug passes the type checker', async () => {
+  await assert.doesNotReject(async () => (await MutantBuilder.open(seededBugs)).close());
 });
 
 test('seeded bugs have unique numbers, and include all 50 well-known bugs', () => {

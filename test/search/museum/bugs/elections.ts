@@ -9,7 +9,7 @@ export const elections: readonly SeededBug[] = [
     note: 'A node that was isolated has increased its term meanwhile. (Dissertation 9.6)',
     file: 'raft/elections.ts',
     find: 'if (mayCampaign(state)) startPreVote(state);',
-    replace: 'if (mayCampaign(state)) startElection(state, false);',
+    replace: "if (mayCampaign(state)) startElection(state, 'electionTimeout');",
     caughtBy: { rules: 'prevote/rejoining-node-does-not-depose-the-leader', specification: '20' },
   },
   {

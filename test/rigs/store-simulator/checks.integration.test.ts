@@ -2,8 +2,10 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { InFlightLimit } from '../../../src/cluster/replica/overload/in-flight-limit.ts';
 import { apiError } from '../../../src/store/api/errors.ts';
 import { MemoryShare } from '../../../src/store/rpc/memory-shares.ts';
+import { conditions, type HealthInputs } from '../../../src/store/server/health/conditions.ts';
 import { ReadSlots } from '../../../src/store/server/kv/read-slots.ts';
 import { Member } from '../../../src/store/server/member/member.ts';
 import { SpaceReports, verdicts } from '../../../src/store/server/space/reports.ts';
@@ -33,6 +35,36 @@ for (const [name, rule] of [
     assert.match(await firstViolation(plan, 1), rule);
   });
 }
+
+test('the store simulator detects a write that is shed although no member is behind its log', async (t) => {
+  const { mock: writes } = t.mock.method(Member.prototype, 'proposeAndReply');
+  t.mock.getter(InFlightLimit.prototype, 'hasCapacity', () => writes.callCount() < 5);
+  assert.match(
+    await firstViolation({ steps: repeat(5, 'put'), gapMs: 2000 }, 1),
+    /^UNAVAILABLE is returned only for a cause: "etcdserver: request timed out" after 7000 ms/,
+  );
+});
+
+test('the store simulator detects a follower that leaves service although it receives no snapshot', async (t) => {
+  const { mock: writes } = t.mock.method(Member.prototype, 'proposeAndReply');
+  t.mock.method(conditions, 'stalled', ({ status }: HealthInputs) =>
+    status.role === 'follower' && writes.callCount() >= 5
+      ? { text: 'stalled', outage: 'stalled' }
+      : null,
+  );
+  assert.match(
+    await firstViolation({ steps: repeat(10, 'put'), gapMs: 2000 }, 1),
+    /^UNAVAILABLE is returned only for a cause/,
+  );
+});
+
+test('the store simulator detects a leader that rejects writes after a pause although its log is durable', async (t) => {
+  const plan: PlanOverrides = { initialMembers: 1, steps: ['pause', 'put'] };
+  assert.equal(await firstViolation(plan, 1), 'nothing');
+  const { mock } = t.mock.method(Member.prototype, 'proposeAndReply');
+  mock.mockImplementationOnce((_kind, _request, call) => call.fail(apiError('tooManyRequests')));
+  assert.match(await firstViolation(plan, 1), /^a request is rejected only under overload/);
+});
 
 test('the store simulator detects a read that waits for a slot although no read is ahead of it', async (t) => {
   const plan: PlanOverrides = {

@@ -34,6 +34,7 @@ for (const order of ['abc', 'cba']) {
     const cluster = new TcpCluster(t, sumOptions);
     await cluster.bootstrap(5);
     await cluster.nodeOf('a').query('sum', longTimeout);
+    const { appliedIndex } = cluster.nodeOf('a').status();
     for (const id of 'bc') await cluster.nodeOf(id).stop();
     rmSync(join(cluster.root, 'b'), { recursive: true });
     const wiped = await cluster.start('b');
@@ -49,10 +50,11 @@ for (const order of ['abc', 'cba']) {
     if (old !== null) await assert.rejects(old.query('sum'), { reason: 'noLeader' });
     const late = await cluster.start(last, recoveryOptions(cluster.root, last));
     assert.equal(await late.query('sum', longTimeout), 1015);
-    assert.match(
-      late.explain(),
-      /ends at index (\d+) .* up to index \1 are included.* may be missing/,
-    );
+    // The log may end with an internal entry that lost its quorum, so the two indices can differ.
+    const report = late.explain();
+    const [, end, included] =
+      /ends at index (\d+) .* up to index (\d+) are included.* may be missing/.exec(report) ?? [];
+    assert.ok(appliedIndex <= Number(included) && Number(included) <= Number(end), report);
     const { backup: _, ...afterwards } = recoveryOptions(cluster.root, first);
     assert.equal(await (await cluster.start(first, afterwards)).query('sum', longTimeout), 1015);
     assert.deepEqual(modificationTimes(join(cluster.root, 'a')), before);

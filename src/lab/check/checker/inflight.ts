@@ -22,6 +22,8 @@ export class InFlight {
    * Caches the result of `settled` for each register value. Cleared whenever the set of in-flight operations changes.
    */
   private readonly settledCache = new Map<State, bigint>();
+  /** Caches the values that indeterminate writes lead to. Cleared whenever the indeterminate operations change. */
+  private writtenCache: ReadonlySet<State> | undefined;
   private writeBits = 0n;
 
   /** The in-flight operations that complete later in the history, in invocation order. */
@@ -49,6 +51,7 @@ export class InFlight {
   enter(flight: InFlightStep): void {
     const { step, bit } = flight;
     this.settledCache.clear();
+    if (isPending(step)) this.writtenCache = undefined;
     (isPending(step) ? this.pending : this.determinate).add(flight);
     if (step.kind === 'write' && !isPending(step)) this.writeBits |= bit;
     const { result } = step;
@@ -64,6 +67,7 @@ export class InFlight {
   leave(flight: InFlightStep): void {
     const { step, bit } = flight;
     this.settledCache.clear();
+    if (isPending(step)) this.writtenCache = undefined;
     this.determinate.delete(flight);
     this.pending.delete(flight);
     if (step.kind === 'write' && !isPending(step)) this.writeBits &= ~bit;
@@ -123,10 +127,15 @@ export class InFlight {
    * `state` into each of these values and back.
    */
   loop(state: State): ReadonlySet<State> {
-    const writes = [...this.writes].filter(hasPending);
     const cas = [...this.cas].filter(hasPending);
-    const leadsBack = (it: State): boolean => reachable(it, writes, cas).has(state);
-    return new Set([...reachable(state, writes, cas)].filter(leadsBack));
+    // A write applies to every value. So all values that writes lead to form one cycle, and no other cycle has a write.
+    this.writtenCache ??= reachable(
+      [...this.writes].filter(hasPending).map(({ result }) => result),
+      cas,
+    );
+    if (this.writtenCache.has(state)) return this.writtenCache;
+    const leadsBack = (it: State): boolean => reachable([it], cas).has(state);
+    return new Set([...reachable([state], cas)].filter(leadsBack));
   }
 
   private groupsOf(step: Step): Map<number, Group> {
@@ -138,13 +147,8 @@ function hasPending({ steps }: Group): boolean {
   return steps.some(({ step }) => isPending(step));
 }
 
-function reachable(
-  start: State,
-  writes: readonly Group[],
-  cas: readonly Group[],
-): ReadonlySet<State> {
-  const states = new Set([start]);
-  for (const { result } of writes) states.add(result);
+function reachable(starts: readonly State[], cas: readonly Group[]): ReadonlySet<State> {
+  const states = new Set(starts);
   for (const state of states) {
     for (const { step, result } of cas) if (step.admits(state)) states.add(result);
   }

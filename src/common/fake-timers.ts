@@ -125,8 +125,7 @@ export function fakeTimers(): FakeTimers | null {
   // Also check `setInterval`, because a test spy that wraps `setTimeout` hides its `clock` property.
   const clock = (setTimeout as Faked).clock ?? (setInterval as Faked).clock;
   if (clock?._setTimeout === undefined || clock.performance === undefined) return null;
-  const timers = byClock.getOrInsertComputed(clock, () => new FakeTimers(clock));
-  return timers;
+  return byClock.getOrInsertComputed(clock, () => new FakeTimers(clock));
 }
 
 /**

@@ -123,8 +123,7 @@ const toMember = ({ ID, name, peerURLs, clientURLs, isLearner }: MemberMessage):
 const sentChanges = new WeakMap<Channel, Set<string>>();
 
 function sentChangesOf(channel: Channel): Set<string> {
-  const changes = sentChanges.getOrInsertComputed(channel, () => new Set());
-  return changes;
+  return sentChanges.getOrInsertComputed(channel, () => new Set());
 }
 
 export async function addMember(channel: Channel, address: unknown): Promise<Member> {

@@ -262,8 +262,7 @@ export class Exploration {
 
   private loop(state: State): ReadonlySet<State> {
     this.loops ??= new Map();
-    const loop = this.loops.getOrInsertComputed(state, () => this.inFlight.loop(state));
-    return loop;
+    return this.loops.getOrInsertComputed(state, () => this.inFlight.loop(state));
   }
 
   /**

@@ -121,8 +121,7 @@ class StateTable {
 
   group(from: State | undefined, to: State): number {
     const effect = `${from}>${to}`;
-    const group = this.groups.getOrInsert(effect, this.groups.size);
-    return group;
+    return this.groups.getOrInsert(effect, this.groups.size);
   }
 }
 

@@ -143,8 +143,7 @@ export class SimulatedDisk {
     const copy = new SimulatedDisk({ ...this.#options, faults: this.faults });
     const copies = new Map<SimulatedFile, SimulatedFile>();
     const copyOf = (file: SimulatedFile): SimulatedFile => {
-      const known = copies.getOrInsertComputed(file, () => file.copy());
-      return known;
+      return copies.getOrInsertComputed(file, () => file.copy());
     };
     for (const [name, file] of this.#names) copy.#names.set(name, copyOf(file));
     for (const [name, file] of this.#durableNames) copy.#durableNames.set(name, copyOf(file));

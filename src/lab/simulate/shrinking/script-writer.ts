@@ -135,8 +135,7 @@ export class ScriptWriter {
   }
 
   #keyOf(message: Message<Command>): string {
-    const known = this.#messageKeys.getOrInsertComputed(message, () => messageKey(message));
-    return known;
+    return this.#messageKeys.getOrInsertComputed(message, () => messageKey(message));
   }
 }
 

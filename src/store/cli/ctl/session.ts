@@ -64,8 +64,7 @@ export class Session {
     const secure = endpoints.filter((endpoint) => /^(https|unixs):/.test(endpoint));
     // A member may advertise both TLS and plaintext URLs. If TLS flags were given, use only the TLS URLs.
     const usable = this.#tls !== undefined && secure.length > 0 ? secure : endpoints;
-    const channel = this.#channels.getOrInsertComputed(name, () => this.#open(usable));
-    return channel;
+    return this.#channels.getOrInsertComputed(name, () => this.#open(usable));
   }
 
   /**

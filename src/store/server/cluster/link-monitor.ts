@@ -202,7 +202,6 @@ export class LinkMonitor {
   }
 
   #linkOf(node: string): Link {
-    const link = this.#links.getOrInsertComputed(node, () => new Link());
-    return link;
+    return this.#links.getOrInsertComputed(node, () => new Link());
   }
 }

@@ -94,8 +94,7 @@ export class KeyLog {
 export function logsOf(operations: readonly KafkaOperation[]): ReadonlyMap<string, KeyLog> {
   const logs = new Map<string, KeyLog>();
   const logOf = (key: string): KeyLog => {
-    const log = logs.getOrInsertComputed(key, () => new KeyLog(key));
-    return log;
+    return logs.getOrInsertComputed(key, () => new KeyLog(key));
   };
   for (const [position, operation] of operations.entries()) {
     if (operation.f === 'send') recordSend(logOf(operation.key), operation, position);

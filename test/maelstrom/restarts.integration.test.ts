@@ -8,6 +8,7 @@ import { after, suite, type TestContext, test } from 'node:test';
 import { fileURLToPath } from 'node:url';
 import { directoryOfProcess } from '../../src/maelstrom/quirks/run-data.ts';
 import { Child, longTimeoutFlags, repositoryFile } from '../support/process.ts';
+import { deepUnless } from '../support/tiers.ts';
 import type { Outcome, Setup, Step, Stop } from './test-program.ts';
 
 const scratch = mkdtempSync(join(tmpdir(), 'raftwright-restarts-'));
@@ -86,7 +87,7 @@ const tempDirectory = (): string => mkdtempSync(join(scratch, 'tmp-'));
 
 // Much of the time is spent waiting for elections and refusals.
 suite('restarts', { concurrency: 4 }, () => {
-  for (const [launcherName, launcher] of Object.entries(launchers)) {
+  for (const [row, [launcherName, launcher]] of Object.entries(launchers).entries()) {
     const { envOf, isUnnamed = false } = launcher;
     const begin = (name: string, value: number, stop: Stop): Step => ({
       kind: 'begin',
@@ -96,21 +97,26 @@ suite('restarts', { concurrency: 4 }, () => {
     });
     const orRefused = (outcome: Outcome) => (isUnnamed ? 'refused' : outcome);
 
-    for (const [wrapperName, wrapper] of Object.entries(wrappers)) {
-      for (const stop of ['kill', 'closed input'] as const) {
+    for (const [column, [wrapperName, wrapper]] of Object.entries(wrappers).entries()) {
+      for (const [at, stop] of (['kill', 'closed input'] as const).entries()) {
+        // Half of the cases still have every pair of launcher, wrapper and stop.
+        const register = deepUnless((row + column) % 2 === at);
         // Only a single node without a name could be mistaken for a pipeline.
         for (const size of isUnnamed ? [1, 3] : [3]) {
-          test(`${launcherName}, ${wrapperName}, ${stop}, cluster of ${size}: no write is lost or reaches the next test`, async (t) => {
-            const perform = launch(t, launcher, wrapper, size, tempDirectory());
-            assert.equal(await perform(begin('first', 1, stop)), 'missing');
-            for (const nodes of size === 1 ? (['all'] as const) : (['one', 'all'] as const))
-              assert.deepEqual(
-                await perform({ kind: 'restart', stop, nodes }),
-                orRefused(1),
-                nodes,
-              );
-            assert.deepEqual(await perform(begin('second', 2, stop)), orRefused('missing'));
-          });
+          register(
+            `${launcherName}, ${wrapperName}, ${stop}, cluster of ${size}: no write is lost or reaches the next test`,
+            async (t) => {
+              const perform = launch(t, launcher, wrapper, size, tempDirectory());
+              assert.equal(await perform(begin('first', 1, stop)), 'missing');
+              for (const nodes of size === 1 ? (['all'] as const) : (['one', 'all'] as const))
+                assert.deepEqual(
+                  await perform({ kind: 'restart', stop, nodes }),
+                  orRefused(1),
+                  nodes,
+                );
+              assert.deepEqual(await perform(begin('second', 2, stop)), orRefused('missing'));
+            },
+          );
         }
       }
 

@@ -1,7 +1,7 @@
 /** Runs in which a member rightly rejects calls or is slow. Each must pass the final audit, so service recovers. */
 
 import assert from 'node:assert/strict';
-import { test } from 'node:test';
+import { deepTest, deepUnless } from '../../support/tiers.ts';
 import { simulateStore } from './run.ts';
 
 for (const [seed, exemption, behaviour] of [
@@ -15,13 +15,17 @@ for (const [seed, exemption, behaviour] of [
   [20_100_036, 'longRead', 'a write is rejected behind the size estimates of range deletions'],
   [20_100_703, 'faultOnPath', 'a leader with a frozen disk rejects writes when its log is full'],
 ] as const) {
-  test(behaviour, async () => {
+  // The other runs take up to a minute each.
+  deepUnless(exemption === 'faultOnPath')(behaviour, async () => {
     const { violation, exempted } = await simulateStore(seed);
     assert.equal(violation, null);
     assert.ok(exempted.has(exemption));
   });
 }
 
-test('the audit waits for a watch that reads a long history one revision at a time', async () => {
-  assert.equal((await simulateStore(20_100_630)).violation, null);
-});
+deepTest(
+  'the audit waits for a watch that reads a long history one revision at a time',
+  async () => {
+    assert.equal((await simulateStore(20_100_630)).violation, null);
+  },
+);

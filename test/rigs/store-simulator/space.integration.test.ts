@@ -8,6 +8,7 @@ import { Keyspace } from '../../../src/store/mvcc/keyspace.ts';
 import { Admission } from '../../../src/store/server/kv/admission.ts';
 import { SpaceReports, verdicts } from '../../../src/store/server/space/reports.ts';
 import { Volume } from '../../../src/store/server/space/volume.ts';
+import { deepTest, isDeep } from '../../support/tiers.ts';
 import {
   firstViolation,
   fullDiskPlan,
@@ -110,7 +111,7 @@ test('simulated members recover from failing and full disks', async () => {
     thresholds: { memtableBytes: 4000 },
     steps: repeat(12, 'fill', 'transact', 'breakDisk'),
   };
-  assert.equal(await firstViolation(overrides, 25), 'nothing');
+  assert.equal(await firstViolation(overrides, isDeep ? 25 : 8), 'nothing');
 });
 
 test('a cluster keeps working after it adds a member whose disk barely holds the data', async () => {
@@ -123,14 +124,20 @@ test('a cluster keeps working after it adds a member whose disk barely holds the
   assert.equal(await firstViolation(overrides, 4), 'nothing');
 });
 
-test('a follower whose long keys slow it down and fill its disk catches up while an initial member is down', async () => {
-  const { violation, exempted } = await simulateStore(17_100_064);
-  assert.equal(violation, null);
-  assert.ok(exempted.has('longKeys'));
-});
+deepTest(
+  'a follower whose long keys slow it down and fill its disk catches up while an initial member is down',
+  async () => {
+    const { violation, exempted } = await simulateStore(17_100_064);
+    assert.equal(violation, null);
+    assert.ok(exempted.has('longKeys'));
+  },
+);
 
-test('a follower that a flood of writes has taken out of service catches up before the audit', async () => {
-  const { violation, trace } = await simulateStore(19_100_088);
-  assert.equal(violation, null);
-  assert.ok(trace.some((line) => line.includes('the member is not keeping up with the log')));
-});
+deepTest(
+  'a follower that a flood of writes has taken out of service catches up before the audit',
+  async () => {
+    const { violation, trace } = await simulateStore(19_100_088);
+    assert.equal(violation, null);
+    assert.ok(trace.some((line) => line.includes('the member is not keeping up with the log')));
+  },
+);

@@ -4,6 +4,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { putRequest, rangeRequest, rangeResponse } from '../../../../src/store/api/kv.ts';
 import type { Machine } from '../../../rigs/store-simulator/machine.ts';
+import { deepUnless } from '../../../support/tiers.ts';
 import { memberAt, WanCluster, type WanOptions } from '../wan-cluster.ts';
 
 const largePut = putRequest.encode({ key: 'a', value: 'x'.repeat(3000) });
@@ -57,25 +58,28 @@ for (const size of [3, 5]) {
       [[], 15_000],
       [timerFlags, 35_000],
     ] as const) {
-      test(`a preferred leader of ${size} is replaced for as long as large packets ${direction} it are dropped, twice, with flags [${flags}]`, async () => {
-        const cluster = await bootstrap({ size, flags: [...flags, '--preferred-leader=n1'] });
-        const [preferred, other] = cluster.machines as [Machine, Machine];
-        for (let count = 0; count < 2; count++) {
-          await cluster.until('n1 leading', () => memberAt(other).replica.leader === 'n1');
-          await cluster.advance(1000);
-          cluster.hosts.dropLargePackets(
-            (from, to) =>
-              from === preferred.address || (direction !== 'from' && to === preferred.address),
-          );
-          offer(cluster, preferred);
-          await put(cluster, other, failoverMs);
-          await assertStable(cluster, other);
-          const { replica } = memberAt(preferred);
-          assert.ok(replica.leader === null || replica.isStalled);
-          cluster.hosts.dropLargePackets(() => false);
-          await put(cluster, preferred, 7000);
-        }
-      });
+      deepUnless(size === 3)(
+        `a preferred leader of ${size} is replaced for as long as large packets ${direction} it are dropped, twice, with flags [${flags}]`,
+        async () => {
+          const cluster = await bootstrap({ size, flags: [...flags, '--preferred-leader=n1'] });
+          const [preferred, other] = cluster.machines as [Machine, Machine];
+          for (let count = 0; count < 2; count++) {
+            await cluster.until('n1 leading', () => memberAt(other).replica.leader === 'n1');
+            await cluster.advance(1000);
+            cluster.hosts.dropLargePackets(
+              (from, to) =>
+                from === preferred.address || (direction !== 'from' && to === preferred.address),
+            );
+            offer(cluster, preferred);
+            await put(cluster, other, failoverMs);
+            await assertStable(cluster, other);
+            const { replica } = memberAt(preferred);
+            assert.ok(replica.leader === null || replica.isStalled);
+            cluster.hosts.dropLargePackets(() => false);
+            await put(cluster, preferred, 7000);
+          }
+        },
+      );
     }
   }
 }
@@ -108,19 +112,22 @@ test('a follower behind a black hole reports a stall, causes no election, and re
 });
 
 for (const size of [3, 5]) {
-  test(`if every link of ${size} members is a black hole, all serve small requests again after each large put`, async () => {
-    const cluster = await bootstrap({ size });
-    cluster.hosts.dropLargePackets(() => true);
-    // The handshake lists recent terms, and soon exceeds one packet.
-    for (let count = 0; count < 12; count++) {
-      offer(cluster, cluster.byRole[count % 3 === 2 ? 1 : 0] as Machine);
-      await cluster.advance(60_000);
-      for (const machine of cluster.machines) {
-        await put(cluster, machine, 500, smallPut);
-        await cluster.call(500, machine, 'KV/Range', range, rangeResponse);
+  deepUnless(size === 3)(
+    `if every link of ${size} members is a black hole, all serve small requests again after each large put`,
+    async () => {
+      const cluster = await bootstrap({ size });
+      cluster.hosts.dropLargePackets(() => true);
+      // The handshake lists recent terms, and soon exceeds one packet.
+      for (let count = 0; count < 12; count++) {
+        offer(cluster, cluster.byRole[count % 3 === 2 ? 1 : 0] as Machine);
+        await cluster.advance(60_000);
+        for (const machine of cluster.machines) {
+          await put(cluster, machine, 500, smallPut);
+          await cluster.call(500, machine, 'KV/Range', range, rangeResponse);
+        }
       }
-    }
-  });
+    },
+  );
 }
 
 for (const thin of ['all links', 'the links of one follower']) {

@@ -4,6 +4,7 @@
  * `nothing` selects none.
  */
 
+import assert from 'node:assert/strict';
 import {
   type LogsCommand,
   LogsMachine,
@@ -11,7 +12,6 @@ import {
   type LogsSnapshot,
 } from '../../../src/machine/logs.ts';
 import { MaelstromNode } from '../../../src/maelstrom/node.ts';
-import type { Reply } from '../../../src/maelstrom/node-options.ts';
 import { serveWorkload } from '../../../src/maelstrom/serve-workload.ts';
 import { kafka } from '../../../src/maelstrom/workloads/kafka.ts';
 import { MemoryStore } from '../../../src/persistence/memory.ts';
@@ -76,23 +76,27 @@ function corruptMessages(
   return Object.fromEntries(entries);
 }
 
-const node = new MaelstromNode();
-const handle = node.handle.bind(node);
-node.handle = (type, handler) => {
-  handle(type, async (body, context) => {
-    if (type !== 'poll') return await handler(body as never, context);
+const { poll = assert.fail('kafka has no poll') } = kafka.requests;
+const brokenPoll: typeof poll = {
+  ...poll,
+  toReply(result, body) {
+    const reply = poll.toReply(result, body);
     const requestedOffsets = body['offsets'] as { readonly [key: string]: number };
-    const reply = (await handler(body as never, context)) as Reply;
-    if (reply.type !== 'poll_ok') return reply;
     return {
       ...reply,
       msgs: corruptMessages(reply['msgs'] as Messages, requestedOffsets) as never,
     };
-  });
+  },
 };
+
+const node = new MaelstromNode();
 serveWorkload(
   node,
-  { ...kafka, machine: { ...kafka.machine, create: () => new BrokenLogs() } },
+  {
+    ...kafka,
+    machine: { ...kafka.machine, create: () => new BrokenLogs() },
+    requests: { ...kafka.requests, poll: brokenPoll },
+  },
   {
     createStore: () => new MemoryStore(),
     seed: 1,

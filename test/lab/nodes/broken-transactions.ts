@@ -6,7 +6,6 @@
  */
 
 import {
-  contentOf,
   type Transaction,
   type TransactionResult,
   TransactionsMachine,
@@ -16,6 +15,7 @@ import { MaelstromNode } from '../../../src/maelstrom/node.ts';
 import { serveWorkload } from '../../../src/maelstrom/serve-workload.ts';
 import { txnListAppend, txnRwRegister } from '../../../src/maelstrom/workloads/transactions.ts';
 import { MemoryStore } from '../../../src/persistence/memory.ts';
+import { withLocalQueries } from './with-local-queries.ts';
 
 const [name, mode = 'nothing'] = process.argv.slice(2);
 const workload = name === 'txn-rw-register' ? txnRwRegister : txnListAppend;
@@ -57,31 +57,10 @@ class BrokenMachine extends TransactionsMachine {
 }
 
 const node = new MaelstromNode();
-let local = new TransactionsMachine();
-if (mode === 'local-reads') {
-  const handle = node.handle.bind(node);
-  node.handle = (type, handler) => {
-    handle(type, (body, context) => {
-      const steps = body['txn'] as readonly (readonly [string, number, null])[];
-      if (type !== 'txn' || steps.some(([verb]) => verb !== 'r')) {
-        return handler(body as never, context);
-      }
-      const items = new Map(local.snapshot().map((item) => [item.key, contentOf(item)]));
-      return { type: 'txn_ok', txn: steps.map(([, key]) => ['r', key, items.get(key) ?? null]) };
-    });
-  };
-}
+const broken = { ...workload, machine: { ...workload.machine, create: () => new BrokenMachine() } };
 serveWorkload(
   node,
-  { ...workload, machine: { ...workload.machine, create: () => new BrokenMachine() } },
-  {
-    createStore: () => new MemoryStore(),
-    seed: 1,
-    observer: {
-      onStart: (_replica, machine) => {
-        local = machine;
-      },
-    },
-  },
+  withLocalQueries(broken, () => mode === 'local-reads'),
+  { createStore: () => new MemoryStore(), seed: 1 },
 );
 await node.run();

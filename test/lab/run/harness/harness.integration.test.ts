@@ -109,16 +109,25 @@ const brokenNodes: [what: string, program: string, flags: string[], args: string
 ];
 
 for (const [what, program, flags, args] of brokenNodes) {
-  deepUnless(args.includes('own'))(`a broken node is caught: ${what}`, async () => {
-    const base = ['--node-count', '3', '--time-limit', '4', '--rate', '200'];
-    const isCaught = detected(/INVALID/);
-    const ended = await runHarnessUntil(nodeProgram(program), [...base, ...flags], args, isCaught);
-    assert.equal(ended.status, 1, ended.stdout);
-    assert.match(ended.stdout, /INVALID/);
-    const checked = await run(raftwright, ['check', join(resultsOf(ended), 'history.jsonl')]);
-    assert.equal(checked.status, 1, 'the recorded history gets the same verdict');
-    assert.ok(existsSync(join(resultsOf(ended), 'counterexample.html')));
-  });
+  // The guide has an exercise with `--who all`.
+  deepUnless(args.includes('own') || args.includes('all'))(
+    `a broken node is caught: ${what}`,
+    async () => {
+      const base = ['--node-count', '3', '--time-limit', '4', '--rate', '200'];
+      const isCaught = detected(/INVALID/);
+      const ended = await runHarnessUntil(
+        nodeProgram(program),
+        [...base, ...flags],
+        args,
+        isCaught,
+      );
+      assert.equal(ended.status, 1, ended.stdout);
+      assert.match(ended.stdout, /INVALID/);
+      const checked = await run(raftwright, ['check', join(resultsOf(ended), 'history.jsonl')]);
+      assert.equal(checked.status, 1, 'the recorded history gets the same verdict');
+      assert.ok(existsSync(join(resultsOf(ended), 'counterexample.html')));
+    },
+  );
 }
 
 const badLines: [mode: string, pattern: RegExp][] = [

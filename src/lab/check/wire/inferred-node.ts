@@ -185,7 +185,8 @@ export class InferredNode {
 
   /**
    * Returns the pending request that a response answers. A response without `in_reply_to` counts for the latest request
-   * of its term, because a program may leave some requests unanswered.
+   * of its term, because a program may leave some requests unanswered. A request that arrived stale counts only if no
+   * other fits, because the response may have been printed late.
    */
   #takeRequest(response: RecordedMessage): RecordedMessage | null {
     const { dest, body } = response.message;
@@ -199,7 +200,8 @@ export class InferredNode {
     if (position >= 0) return this.#pending.splice(position, 1)[0] ?? null;
     const mayFit = (it: RecordedMessage): boolean =>
       isOfTerm(it) && (id === null || (it.message.body['msg_id'] ?? null) === null);
-    const latest = this.#pending.findLast(mayFit) ?? null;
+    const fitting = this.#pending.filter(mayFit);
+    const latest = fitting.findLast((it) => !this.#arrivedStale.has(it)) ?? fitting.at(-1) ?? null;
     this.#pending = this.#pending.filter((it) => it === latest || !mayFit(it));
     return latest;
   }

@@ -234,8 +234,10 @@ for (const [position, [name, dialect]] of allDialects.entries()) {
         const run = new VirtualRun(shortRaft(replacements), 100 * position + round, dialect);
         await run.partitionAndRestart(losesState);
         assert.deepEqual(run.traced.invariants?.violations, [], design);
+        // Until an ambiguity shows, a misread message after a restart may end the checks, but it proves no loss.
+        const claim = name in ambiguousDialects ? /without persistent state/ : /restart/;
         if (!losesState)
-          assert.doesNotMatch(String(run.traced.invariants?.warnings), /restart/, design);
+          assert.doesNotMatch(String(run.traced.invariants?.warnings), claim, design);
       }
     },
   );

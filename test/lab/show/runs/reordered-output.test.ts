@@ -67,3 +67,10 @@ for (const isProvable of [false, true]) {
     assert.equal(/state-machine-safety/.test(texts(traced.invariants?.violations)), isProvable);
   });
 }
+
+test('a late response without an ID is not taken for the answer to a request that arrived after a commit', async () => {
+  const run = new VirtualRun(shortRaft(), 5, clearDialects['no message IDs']);
+  run.maxOutputDelayMs = 1500;
+  await run.partitionRandomly();
+  assert.equal(texts(run.traced.invariants?.violations), '');
+});

@@ -36,7 +36,7 @@ export const exemptions = {
   lostHistory:
     'a watch is cancelled because its compacted history exceeds the limit of time or memory',
   // Exemptions from the checks of network traffic and elections.
-  rejectedCommand: 'a command is forwarded again after it was rejected',
+  rejectedPayload: 'a forwarded command or a relayed entry is sent again after it was rejected',
   smallRelayed: 'a small message is resent over a relay route',
   relaySetup:
     'the liveness test allows extra time to set up a relay around a slow or lossy link to the leader',

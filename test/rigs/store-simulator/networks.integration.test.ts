@@ -2,8 +2,10 @@
 
 import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
+import { decodePacket } from '../../../src/cluster/transport/packets.ts';
 import { Router } from '../../../src/replica/index.ts';
 import { LeaseClock } from '../../../src/store/server/leases/lease-clock.ts';
+import { deepTest } from '../../support/tiers.ts';
 import { Connection } from '../network/host-connection.ts';
 import { type Link, perfectLink, Wire } from '../network/wire.ts';
 import {
@@ -120,6 +122,29 @@ function sendAppendsTwice(t: TestContext): void {
 test('the store simulator detects a large entry that is sent twice', async (t) => {
   sendAppendsTwice(t);
   assert.match(await firstViolation(planWith({})), /^no large payload is sent twice: .* entry \d+/);
+});
+
+deepTest(
+  'a large entry is resent after a new relay route has dropped the entries before it',
+  async () => {
+    const { violation, exempted } = await simulateStore(60);
+    assert.equal(violation, null);
+    assert.ok(exempted.has('rejectedPayload'));
+  },
+);
+
+test('the store simulator detects a large relayed entry that is sent twice although it was not rejected', async (t) => {
+  const { inspect } = RetransmissionCheck.prototype;
+  t.mock.method(
+    RetransmissionCheck.prototype,
+    'inspect',
+    function (this: RetransmissionCheck, ...args: Parameters<typeof inspect>) {
+      const [{ message }] = args;
+      if (decodePacket(message).kind === 'relayed') inspect.apply(this, args);
+    },
+  );
+  sendAppendsTwice(t);
+  assert.equal((await simulateStore(60)).violation?.rule, 'no large payload is sent twice');
 });
 
 test('the store simulator detects a follower catch-up that sends too many bytes', async (t) => {

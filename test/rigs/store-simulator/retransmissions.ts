@@ -16,8 +16,10 @@ export class RetransmissionCheck {
   readonly #world: World;
   /** For each connection, the large payloads that it has carried, and when. */
   readonly #carried = new WeakMap<object, Map<string, number>>();
-  /** The forwarded commands that were rejected, and may therefore be sent once more. */
+  /** The payloads that their receiver has rejected, and that may therefore be sent once more. */
   readonly #refused = new Set<string>();
+  /** The large entries of each relayed append. */
+  readonly #relayedAppends = new Map<string, readonly string[]>();
 
   constructor(world: World) {
     this.#world = world;
@@ -32,26 +34,38 @@ export class RetransmissionCheck {
     // Skip link probes. Also skip a relayed message until its last hop, because a later hop may lose it, and the sender
     // must then resend it.
     if (packet.kind === 'probe' || (packet.kind === 'relayed' && packet.path.length > 0)) return;
-    const { type, outcome, id } = packet.payload;
-    if (type === 'forwardResponse' && (outcome as Fields)['kind'] === 'refused')
-      this.#refused.add(`forwarded command ${id} of ${to}`);
+    const origin = packet.kind === 'relayed' ? packet.origin : from;
+    for (const name of this.#rejectedBy(packet.payload, `from ${to} to ${origin}`))
+      this.#refused.add(name);
+    const route = `from ${origin} to ${to}`;
+    const names = largePartsOf(packet.payload).map((part) => `${part} ${route}`);
+    const { type, term, prevIndex } = packet.payload;
+    if (packet.kind === 'relayed' && type === 'appendRequest' && names.length > 0)
+      this.#relayedAppends.set(`${term} ${prevIndex} ${route}`, names);
     // A small relayed message may be resent. A new relay route drops large messages at first, and the resulting gap
     // makes the receiver reject the small messages that follow.
     const isSmallRelayed = packet.kind === 'relayed' && message.length <= largeMessageBytes;
-    const origin = packet.kind === 'relayed' ? packet.origin : from;
     const carried = this.#carried.get(connection) ?? new Map<string, number>();
     this.#carried.set(connection, carried);
-    for (const part of largePartsOf(packet.payload)) {
-      const name = `${part} of ${origin}`;
+    for (const name of names) {
       const sentMs = carried.get(name);
       if (!isSmallRelayed) carried.set(name, this.#world.clock.now());
       if (sentMs === undefined) continue;
       if (isSmallRelayed) this.#world.recordExemption('smallRelayed');
-      else if (this.#refused.delete(name)) this.#world.recordExemption('rejectedCommand');
+      else if (this.#refused.delete(name)) this.#world.recordExemption('rejectedPayload');
       else if (ignoredMs > sentMs - gapMs) this.#world.recordExemption('ignoredMessage');
-      else
-        this.#world.fail('no large payload is sent twice', `${from} sends ${name} to ${to} again`);
+      else this.#world.fail('no large payload is sent twice', `${from} sends ${name} again`);
     }
+  }
+
+  /** The payloads that a response rejects: a forwarded command, or relayed entries that follow the gap of a new route. */
+  #rejectedBy({ type, outcome, id, term, result }: Fields, route: string): readonly string[] {
+    if (type === 'forwardResponse' && (outcome as Fields)['kind'] === 'refused')
+      return [`forwarded command ${id} ${route}`];
+    if (type !== 'appendResponse') return [];
+    const { kind, prevIndex } = result as Fields;
+    if (kind !== 'inconsistent') return [];
+    return this.#relayedAppends.get(`${term} ${prevIndex} ${route}`) ?? [];
   }
 }
 

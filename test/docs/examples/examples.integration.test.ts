@@ -6,7 +6,6 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { hangMs, type ProcessResult, repositoryFile, run } from '../../support/process.ts';
-import { deepUnless } from '../../support/tiers.ts';
 import { documentedRunsIn } from './documented-runs.ts';
 
 const documentedRuns = documentedRunsIn('examples/README.md');
@@ -20,38 +19,32 @@ test('examples/README.md lists exactly the existing examples', () => {
 });
 
 for (const { name, command, output } of documentedRuns) {
-  // The find-the-bug example searches until it finds its bug, so it runs only in `make deep`.
-  const register = deepUnless(name !== 'find-the-bug');
-  register(
-    `example ${name} exits with status 0 and prints the documented output`,
-    {
-      timeout: hangMs,
-    },
-    async (t) => {
-      const store = mkdtempSync(join(tmpdir(), 'raftwright-examples-'));
-      t.after(() => rmSync(store, { recursive: true }));
-      const words = command.map((word) =>
-        /^(bin|dist|examples)\//.test(word) ? repositoryFile(word) : word,
-      );
-      if (words[0] === 'node') words[0] = process.execPath;
-      // What follows `--` goes to the nodes.
-      const end = words.includes('--') ? words.indexOf('--') : words.length;
-      const runExample = (...flags: readonly string[]) =>
-        run('/bin/sh', ['-c', words.toSpliced(end, 0, ...flags).join(' ')]);
-      const runWithTimeLimit = async (seconds: number): Promise<ProcessResult> => {
-        const ended = await runExample('--store', store, '--time-limit', `${seconds}`);
-        // On a busy host, too few operations may complete for a verdict, or nodes may start too slowly.
-        const isTooShort = ended.status === 2 || ended.stdout.includes('did not answer init');
-        return isTooShort && seconds < 100 ? runWithTimeLimit(2 * seconds) : ended;
-      };
-      const { status, stdout, stderr } = await (words[1] === 'test'
-        ? runWithTimeLimit(4)
-        : runExample());
-      assert.match(stdout, output, stderr);
-      assert.equal(stderr.replace(/^\S+ n1: (data in|\w+ in term) .*\n/gm, ''), '');
-      assert.equal(status, 0);
-    },
-  );
+  test(`example ${name} exits with status 0 and prints the documented output`, {
+    timeout: hangMs,
+  }, async (t) => {
+    const store = mkdtempSync(join(tmpdir(), 'raftwright-examples-'));
+    t.after(() => rmSync(store, { recursive: true }));
+    const words = command.map((word) =>
+      /^(bin|dist|examples)\//.test(word) ? repositoryFile(word) : word,
+    );
+    if (words[0] === 'node') words[0] = process.execPath;
+    // What follows `--` goes to the nodes.
+    const end = words.includes('--') ? words.indexOf('--') : words.length;
+    const runExample = (...flags: readonly string[]) =>
+      run('/bin/sh', ['-c', words.toSpliced(end, 0, ...flags).join(' ')]);
+    const runWithTimeLimit = async (seconds: number): Promise<ProcessResult> => {
+      const ended = await runExample('--store', store, '--time-limit', `${seconds}`);
+      // On a busy host, too few operations may complete for a verdict, or nodes may start too slowly.
+      const isTooShort = ended.status === 2 || ended.stdout.includes('did not answer init');
+      return isTooShort && seconds < 100 ? runWithTimeLimit(2 * seconds) : ended;
+    };
+    const { status, stdout, stderr } = await (words[1] === 'test'
+      ? runWithTimeLimit(4)
+      : runExample());
+    assert.match(stdout, output, stderr);
+    assert.equal(stderr.replace(/^\S+ n1: (data in|\w+ in term) .*\n/gm, ''), '');
+    assert.equal(status, 0);
+  });
 }
 
 test('examples import only the public exports of the package', () => {

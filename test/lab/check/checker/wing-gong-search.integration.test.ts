@@ -47,7 +47,8 @@ test(`the checker agrees with the reference Wing-Gong search on ${histories} his
     if (lines === undefined) continue;
     const history = readJsonlHistory(lines);
     const expected = wingGongSearch(history.keys[0]?.operations ?? [], never);
-    const { verdict } = checkHistory(history);
+    // The reference ignores the errors of failed operations.
+    const { verdict } = checkHistory(history, { strict: false });
     assert.equal(verdict, expected ? 'valid' : 'invalid', `seed ${seed}`);
     counts[verdict] += 1;
   }

@@ -142,9 +142,8 @@ export class SimulatedDisk {
   copy(): SimulatedDisk {
     const copy = new SimulatedDisk({ ...this.#options, faults: this.faults });
     const copies = new Map<SimulatedFile, SimulatedFile>();
-    const copyOf = (file: SimulatedFile): SimulatedFile => {
-      return copies.getOrInsertComputed(file, () => file.copy());
-    };
+    const copyOf = (file: SimulatedFile): SimulatedFile =>
+      copies.getOrInsertComputed(file, () => file.copy());
     for (const [name, file] of this.#names) copy.#names.set(name, copyOf(file));
     for (const [name, file] of this.#durableNames) copy.#durableNames.set(name, copyOf(file));
     for (const change of this.#changes) {

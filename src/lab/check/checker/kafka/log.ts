@@ -93,9 +93,7 @@ export class KeyLog {
  */
 export function logsOf(operations: readonly KafkaOperation[]): ReadonlyMap<string, KeyLog> {
   const logs = new Map<string, KeyLog>();
-  const logOf = (key: string): KeyLog => {
-    return logs.getOrInsertComputed(key, () => new KeyLog(key));
-  };
+  const logOf = (key: string): KeyLog => logs.getOrInsertComputed(key, () => new KeyLog(key));
   for (const [position, operation] of operations.entries()) {
     if (operation.f === 'send') recordSend(logOf(operation.key), operation, position);
     if (operation.f !== 'poll') continue;

@@ -103,6 +103,20 @@ test('the store simulator detects a range deletion that waits for a slot althoug
   );
 });
 
+test('the store simulator detects a write that is refused although the request pool has space', async (t) => {
+  const { mock: writes } = t.mock.method(Member.prototype, 'proposeAndReply');
+  const { take } = MemoryShare.prototype;
+  t.mock.method(MemoryShare.prototype, 'take', function (this: MemoryShare, bytes: number) {
+    if (writes.callCount() < 5) return take.call(this, bytes);
+    this.pool.wasExhausted = true;
+    return false;
+  });
+  assert.match(
+    await firstViolation({ steps: repeat(10, 'put'), gapMs: 1000 }, 1),
+    /^a request is rejected only under overload.*KV\/Put/,
+  );
+});
+
 test('the store simulator detects a leak in a memory pool', async (t) => {
   t.mock.method(MemoryShare.prototype, 'release', () => {});
   assert.match(await firstViolation(readsAndWrites, 1), /holds [1-9]\d* bytes for requests/);

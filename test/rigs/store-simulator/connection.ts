@@ -60,6 +60,7 @@ export class Connection implements ClientSocket {
   /** The time at which the client will have finished reading all data that the member has sent so far. */
   #readAtMs = 0;
   #stalledUntilMs = 0;
+  #refusal: { readonly atMs: number; readonly heldBytes: number } | null = null;
   #onClose: () => void = () => {};
   isOpen = true;
   /** The metadata that is sent with each call, besides the token. */
@@ -73,6 +74,23 @@ export class Connection implements ClientSocket {
     process.closers.add(this.destroy);
     this.#account = frontend.clients.admit(this);
     if (this.#account === null) this.destroy();
+    else this.#recordRefusals(this.#account);
+  }
+
+  #recordRefusals(account: MemoryAccount): void {
+    const { refuse } = account;
+    account.refuse = () => {
+      this.#refusal = {
+        atMs: this.process.clock.now(),
+        heldBytes: account.requests.pool.heldBytes,
+      };
+      return refuse();
+    };
+  }
+
+  /** What the request pool held when the member refused a call just now. Others may end before the error arrives. */
+  get heldAtRefusalBytes(): number {
+    return this.#refusal?.atMs === this.process.clock.now() ? this.#refusal.heldBytes : 0;
   }
 
   get writableLength(): number {

@@ -13,6 +13,7 @@ for (const [seed, exemption, behaviour] of [
     'a follower leaves service while a flood replaces the snapshot that it receives',
   ],
   [20_100_036, 'longRead', 'a write is rejected behind the size estimates of range deletions'],
+  [193, 'memoryLimit', 'a read is refused just before writes release the request pool'],
   [20_100_703, 'faultOnPath', 'a leader with a frozen disk rejects writes when its log is full'],
 ] as const) {
   // The other runs take up to a minute each.

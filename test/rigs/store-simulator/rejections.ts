@@ -33,9 +33,9 @@ export interface FailedCall {
  */
 function isShortOfMemory({ connection, requestBytes }: FailedCall): boolean {
   const { calls, requests, answers } = connection.pools;
-  const isFull = ({ heldBytes, limitBytes }: MemoryPool): boolean =>
-    2 * (heldBytes + 2 * (requestBytes + callBytes)) > limitBytes;
-  return isFull(calls) || isFull(requests) || answers.wasExhausted;
+  const isFull = ({ heldBytes, limitBytes }: MemoryPool, earlierBytes = 0): boolean =>
+    2 * (Math.max(heldBytes, earlierBytes) + 2 * (requestBytes + callBytes)) > limitBytes;
+  return isFull(calls) || isFull(requests, connection.heldAtRefusalBytes) || answers.wasExhausted;
 }
 
 /** A member is overloaded while it applies entries this long after their commit. */

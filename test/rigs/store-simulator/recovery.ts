@@ -289,7 +289,7 @@ export class RecoveryTest {
 
   /**
    * If a member warns that its disk is nearly full, follows the manual's advice. The disk is enlarged only if the fault
-   * is not what filled it.
+   * is not what filled it, or if it is so far below the supported size that the test's own writes can fill it.
    */
   #freeSpace({ name, volume, conditions }: Machine, wasNearlyFull: boolean): void {
     const { world } = this.#context;
@@ -299,9 +299,12 @@ export class RecoveryTest {
       world.log(`an operator deletes the quarantined files of ${name}`);
       world.recordExemption('quarantinedFiles');
       volume.remove(folder);
-    } else if (wasNearlyFull && volume.freeBytes < nearlyFullShare * volume.capacityBytes) {
+    } else if (
+      (wasNearlyFull || volume.isTiny) &&
+      volume.freeBytes < nearlyFullShare * volume.capacityBytes
+    ) {
       world.log(`an operator enlarges the disk of ${name}`);
-      world.recordExemption('nearlyFullDisk');
+      world.recordExemption(wasNearlyFull ? 'nearlyFullDisk' : 'tinyDiskGrows');
       volume.capacityBytes *= 2;
     }
   }

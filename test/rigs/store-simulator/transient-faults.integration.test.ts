@@ -21,8 +21,9 @@ import {
 } from './directed-plans.ts';
 import { Machine } from './machine.ts';
 import { RejectionRules } from './rejections.ts';
-import { simulatePlan } from './run.ts';
+import { simulatePlan, simulateStore } from './run.ts';
 import { type FaultKind, faults, type TransientFault } from './transient-faults.ts';
+import { Volume } from './volume.ts';
 
 /** Injects the fault into a three-member cluster, with several timings, and returns the first violation. */
 function firstViolationWith(fault: TransientFault, timings = isDeep ? 10 : 1): Promise<string> {
@@ -193,6 +194,27 @@ test('the store simulator detects a health problem that is still reported after 
     await firstViolationWith(fault, 30),
     /^the cluster recovers fully from a transient fault: .* slow/,
   );
+});
+
+test('the store simulator detects a disk of a supported size that stays nearly full after a fault', async (t) => {
+  const plan: PlanOverrides = {
+    capacities: [1e8, 1e8, 1e8],
+    transientFaults: [{ kind: 'a full disk', target: 'follower', restarts: false }],
+  };
+  const { release } = Volume.prototype;
+  t.mock.method(Volume.prototype, 'release', function (this: Volume) {
+    // The fault leaks most of the disk.
+    if (this.filledUntilMs === Number.POSITIVE_INFINITY)
+      t.mock.getter(this, 'usedBytes', () => 95e6);
+    release.call(this);
+  });
+  assert.match(await firstViolation(plan, 1), /^the cluster recovers fully .* nearly full/);
+});
+
+deepTest('the writes during a fault may nearly fill a disk below the supported size', async () => {
+  const { violation, exempted } = await simulateStore(22_100_664);
+  assert.equal(violation, null);
+  assert.ok(exempted.has('tinyDiskGrows'));
 });
 
 test('the store simulator detects leadership transfers between equally slow members', async (t) => {

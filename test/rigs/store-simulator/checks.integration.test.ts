@@ -7,6 +7,7 @@ import { apiError } from '../../../src/store/api/errors.ts';
 import { MemoryShare } from '../../../src/store/rpc/memory-shares.ts';
 import { conditions, type HealthInputs } from '../../../src/store/server/health/conditions.ts';
 import { ReadSlots } from '../../../src/store/server/kv/read-slots.ts';
+import { commandKinds } from '../../../src/store/server/machine/commands.ts';
 import { Member } from '../../../src/store/server/member/member.ts';
 import { SpaceReports, verdicts } from '../../../src/store/server/space/reports.ts';
 import { RetainedHistory } from '../../../src/store/server/watches/retained-history.ts';
@@ -115,6 +116,20 @@ test('the store simulator detects a write that is refused although the request p
     await firstViolation({ steps: repeat(10, 'put'), gapMs: 1000 }, 1),
     /^a request is rejected only under overload.*KV\/Put/,
   );
+});
+
+test('the store simulator detects a change of users that is refused although the leader has disk space', async (t) => {
+  const plan: PlanOverrides = { hasUsers: true, steps: ['put', 'setUpUsers'], gapMs: 10_000 };
+  const { command } = Member.prototype;
+  t.mock.method(
+    Member.prototype,
+    'command',
+    function (this: Member, ...[kind, request, call, done]: Parameters<typeof command>) {
+      if (kind === commandKinds.access) call.fail(apiError('tooManyRequests'));
+      else command.call(this, kind, request, call, done);
+    },
+  );
+  assert.match(await firstViolation(plan, 1), /^a request is rejected only under overload.*Auth\//);
 });
 
 test('the store simulator detects a leak in a memory pool', async (t) => {

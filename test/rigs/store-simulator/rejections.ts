@@ -10,6 +10,7 @@ import type { CallError, Connection } from './connection.ts';
 import { isSlowToApply } from './elections.ts';
 import type { Exemption } from './exemptions.ts';
 import { hasReached, type Machine, type MemberProcess } from './machine.ts';
+import { usersMethods } from './operations.ts';
 import type { SpaceRules } from './space-rules.ts';
 import type { World } from './world.ts';
 
@@ -37,6 +38,12 @@ function isShortOfMemory({ connection, requestBytes }: FailedCall): boolean {
     2 * (Math.max(heldBytes, earlierBytes) + 2 * (requestBytes + callBytes)) > limitBytes;
   return isFull(calls) || isFull(requests, connection.heldAtRefusalBytes) || answers.wasExhausted;
 }
+
+/** The methods whose calls become commands in the leader's log. */
+const loggedMethods: ReadonlySet<string> = new Set([
+  ...['KV/Put', 'KV/DeleteRange', 'KV/Txn', 'KV/Compact', 'Lease/LeaseGrant', 'Lease/LeaseRevoke'],
+  ...usersMethods.map((method) => `Auth/${method}`),
+]);
 
 /** A member is overloaded while it applies entries this long after their commit. */
 const applyBacklogMs = 1000;
@@ -74,8 +81,7 @@ export class RejectionRules {
 
   /** A leader refuses commands while a fault holds up the writes of its log, and forwarded ones for which it has no disk space. */
   #causeAtLeader({ connection, method, isRead, startMs }: FailedCall): Exemption | null {
-    if (isRead || !/^KV\/(Put|DeleteRange|Txn|Compact)$|^Lease\/Lease(Grant|Revoke)$/.test(method))
-      return null;
+    if (isRead || !loggedMethods.has(method)) return null;
     const { leader, activeFaults } = this.#cluster;
     if (leader === null) return null;
     const { lastIndex = 0, durableIndex = 0 } = leader.process?.member?.replica.status() ?? {};

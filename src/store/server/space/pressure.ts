@@ -11,6 +11,8 @@ import type { Thresholds } from '../../tuning/thresholds.ts';
 export interface Measurements {
   readonly freeBytes: number;
   readonly reserveBytes: number;
+  /** The size of the ballast file that would be deleted next. */
+  readonly oldestBallastBytes: number;
   /** The bytes that the member has accepted and must still write. */
   readonly debtBytes: number;
   /** The free space plus the ballast files, minus `debtBytes` and the space reserved for merges. */
@@ -82,6 +84,7 @@ export interface Decision {
 export const emptyMeasurements: Measurements = {
   freeBytes: 0,
   reserveBytes: 0,
+  oldestBallastBytes: 0,
   debtBytes: 0,
   availableBytes: 0,
   ownBytes: 0,
@@ -298,11 +301,14 @@ function nextReserveStep(
   } = reserveTuning;
   const hasLimit = Number.isFinite(allowedBytes);
   const isIdle = measured.idleMs >= idlePolls * spaceLookMs;
-  if (isIdle && !hasLimit && reserveBytes > shrinkFactor * targetBytes) return 'shrink';
+  const isExcessive = isIdle && !hasLimit && reserveBytes > shrinkFactor * targetBytes;
+  // One file from the time of a larger target may be the whole reserve. Smaller files must replace it first.
+  const keptBytes = reserveBytes - (isExcessive ? measured.oldestBallastBytes : 0);
+  if (isExcessive && keptBytes >= targetBytes) return 'shrink';
   if (measured.sinceRefusalMs < spaceWaitMs) return 'keep';
   const ballastBytes = Math.min(targetBytes / ballastTargetDivisor, fileBytes / ballastFileDivisor);
   const bytes = Math.floor(Math.max(leastFileBytes, ballastBytes));
-  const isDue = reserveBytes < targetBytes && freeBytes >= bytes + freeCushions * cushionBytes;
+  const isDue = keptBytes < targetBytes && freeBytes >= bytes + freeCushions * cushionBytes;
   // Write a ballast file to test whether a hidden disk quota has been raised, because only a write can show that. The
   // test competes with real writes for space, so a busy member runs it only once it is rejecting puts.
   const floorBytes = isIdle ? floors.merges : floors.puts;

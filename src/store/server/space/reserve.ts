@@ -21,6 +21,11 @@ export class Reserve {
     this.#host = host;
   }
 
+  /** The size of the file that `releaseBallast` deletes next, or 0. */
+  get oldestBytes(): number {
+    return this.#ballastFiles.values().next().value ?? 0;
+  }
+
   #set(name: string, bytes: number): void {
     this.bytes += bytes - (this.#ballastFiles.get(name) ?? 0);
     if (bytes > 0) this.#ballastFiles.set(name, bytes);

@@ -135,6 +135,7 @@ export class Volume implements StateSpace {
       ...emptyMeasurements,
       freeBytes: this.freeBytes,
       reserveBytes: this.reserve.bytes,
+      oldestBallastBytes: this.reserve.oldestBytes,
       availableBytes: this.availableBytes,
       ownBytes: this.#owner?.ownBytes(this) ?? 0,
       debtBytes: this.#owner?.debtBytes(this) ?? 0,

@@ -72,3 +72,18 @@ test('ballast files grow into free space, and test whether a disk quota was rais
   assert.equal(decideWith(0, { ...tight, idleMs: 0 }).reserve, 'keep');
   assert.equal(decideWith(0, { ...atLimit, sinceRefusalMs: 999 }).reserve, 'keep');
 });
+
+test('an oversized reserve never shrinks below its target: its last large file is replaced first', () => {
+  const stepAt = (reserveMebibytes: number) =>
+    decideWith(500, {
+      dataBytes: 0,
+      largestTableBytes: 0,
+      idleMs: 999,
+      reserveBytes: reserveMebibytes * mebibyte,
+      oldestBallastBytes: 4 * mebibyte,
+    }).reserve;
+  // The target of an empty store is 1 MiB.
+  assert.equal(typeof stepAt(4), 'number');
+  assert.equal(typeof stepAt(4.9), 'number');
+  assert.equal(stepAt(5), 'shrink');
+});

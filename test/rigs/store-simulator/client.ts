@@ -84,6 +84,9 @@ const isRead = ({ method, changes }: OpenCall['operation']): boolean =>
   (method === 'KV/Txn' &&
     !(changes && operationsIn(changes).some((it) => it.requestPut || it.requestDeleteRange)));
 
+export const writeSizesOf = (calls: ReadonlySet<OpenCall>): number[] =>
+  [...calls].flatMap(({ operation }) => (isRead(operation) ? [] : operation.request.length));
+
 const deletesRange = ({ changes }: RejectableWrite): boolean =>
   changes !== undefined && operationsIn(changes).some((it) => it.requestDeleteRange?.rangeEnd);
 

@@ -17,6 +17,7 @@ function verdictOf(
     mode = 'replicate',
     faulty = '',
     durableIndex = 9,
+    otherWriteBytes = 0,
   },
 ): string {
   let verdict = '';
@@ -25,6 +26,7 @@ function verdictOf(
     process: {
       name,
       isFaulty: () => false,
+      thresholds: { logBytes: 500 },
       member: {
         node: name,
         outage: name === stalled ? 'stalled' : null,
@@ -57,7 +59,9 @@ function verdictOf(
   const pools = { calls: pool, requests: pool, answers: pool };
   const connection = { isOpen: true, process: machines[1]?.process, pools };
   const rest = { method: 'KV/Txn', requestBytes: 1, startMs: 0, timeoutMs: 1e5, error: {} };
-  const rules = new RejectionRules(world as never, cluster as never, space as never);
+  const rules = new RejectionRules(world as never, cluster as never, space as never, () => [
+    otherWriteBytes,
+  ]);
   rules[check]({ connection, ...rest, ...call } as never);
   return verdict;
 }
@@ -103,4 +107,12 @@ test('a fault of the leader excuses a rejected write only while its log is not d
   assert.match(verdict(false, 'n1', 9), /only under overload/);
   assert.match(verdict(false, 'n3', 8), /only under overload/);
   assert.match(verdict(true, 'n1', 8), /only under overload/);
+});
+
+test("an open write excuses the rejection of another write only if it alone reaches the leader's log limit", () => {
+  for (const check of ['checkUnavailable', 'checkOverloaded'] as const) {
+    assert.equal(verdictOf(check, { isRead: false }, { otherWriteBytes: 1000 }), 'memoryLimit');
+    assert.match(verdictOf(check, { isRead: false }, { otherWriteBytes: 999 }), /only/);
+    assert.match(verdictOf(check, { isRead: true }, { otherWriteBytes: 1000 }), /only/);
+  }
 });

@@ -52,10 +52,13 @@ export class RejectionRules {
   readonly #world: World;
   readonly #cluster: Cluster;
   readonly #space: SpaceRules;
+  readonly #openWriteSizes: () => number[];
   /** When each process was last seen to be overloaded. */
   readonly #backlogMs = new Map<MemberProcess | null | undefined, number>();
 
-  constructor(world: World, cluster: Cluster, space: SpaceRules) {
+  /** @param openWriteSizes returns the request size of each open write */
+  constructor(world: World, cluster: Cluster, space: SpaceRules, openWriteSizes: () => number[]) {
+    this.#openWriteSizes = openWriteSizes;
     this.#world = world;
     this.#cluster = cluster;
     this.#space = space;
@@ -69,14 +72,25 @@ export class RejectionRules {
 
   /** @param knownCause a cause that is particular to the operation */
   checkUnavailable(call: FailedCall, knownCause: Exemption | null = null): void {
-    const cause = this.#causeOfUnavailable(call) ?? this.#causeOfShedding(call) ?? knownCause;
+    const cause =
+      this.#causeOfUnavailable(call) ??
+      this.#causeOfShedding(call) ??
+      knownCause ??
+      this.#causeInLog(call);
     this.#require(cause, 'UNAVAILABLE is returned only for a cause', call);
   }
 
   checkOverloaded(call: FailedCall): void {
     const cause = isShortOfMemory(call) ? 'memoryLimit' : this.#causeOfShedding(call);
     const rule = 'a request is rejected only under overload';
-    this.#require(cause ?? this.#causeAtLeader(call), rule, call);
+    this.#require(cause ?? this.#causeAtLeader(call) ?? this.#causeInLog(call), rule, call);
+  }
+
+  /** With a tiny `logBytes`, a single write can reach the leader's limit on uncommitted entries. */
+  #causeInLog({ isRead }: FailedCall): Exemption | null {
+    const logBytes = this.#cluster.leader?.process?.thresholds.logBytes;
+    if (isRead || logBytes === undefined) return null;
+    return this.#openWriteSizes().some((bytes) => bytes >= 2 * logBytes) ? 'memoryLimit' : null;
   }
 
   /** A leader refuses commands while a fault holds up the writes of its log, and forwarded ones for which it has no disk space. */

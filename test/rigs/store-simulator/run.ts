@@ -22,7 +22,7 @@
 import { Rng } from '../../../src/lab/model/rng.ts';
 import { settled } from '../../../src/lab/model/time/virtual-clock.ts';
 import { Audit } from './audit.ts';
-import type { RunContext } from './client.ts';
+import { type RunContext, writeSizesOf } from './client.ts';
 import { Cluster } from './cluster.ts';
 import { CorruptionInjector } from './corruption.ts';
 import type { Exemption } from './exemptions.ts';
@@ -75,14 +75,15 @@ async function run(world: World, modelHistory: ModelHistory, plan: Plan): Promis
   for (const line of describeNetwork(plan.network)) world.log(line);
   const cluster = new Cluster(world, plan, modelHistory);
   const space = new SpaceRules(world, cluster, modelHistory);
-  const rejections = new RejectionRules(world, cluster, space);
+  const openCalls: RunContext['openCalls'] = new Set();
+  const rejections = new RejectionRules(world, cluster, space, () => writeSizesOf(openCalls));
   const context: RunContext = {
     world,
     modelHistory,
     plan,
     space,
     rejections,
-    openCalls: new Set(),
+    openCalls,
   };
   const corruption = new CorruptionInjector(context, cluster);
   const workload = new Workload(context, cluster);

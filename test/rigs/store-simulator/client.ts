@@ -7,6 +7,7 @@
  * point.
  */
 
+import { requestOverheadBytes } from '../../../src/cluster/replica/overload/in-flight-limit.ts';
 import { type ApiErrorName, apiError } from '../../../src/store/api/errors.ts';
 import { codes } from '../../../src/store/rpc/grpc/status.ts';
 import type { CallError, Connection, Credentials } from './connection.ts';
@@ -84,8 +85,13 @@ const isRead = ({ method, changes }: OpenCall['operation']): boolean =>
   (method === 'KV/Txn' &&
     !(changes && operationsIn(changes).some((it) => it.requestPut || it.requestDeleteRange)));
 
-export const writeSizesOf = (calls: ReadonlySet<OpenCall>): number[] =>
-  [...calls].flatMap(({ operation }) => (isRead(operation) ? [] : operation.request.length));
+/** What the writes among these calls cost in the log. Each gets 100 bytes more for its tag, user and framing. */
+export function writeBytesOf(calls: ReadonlySet<OpenCall>): number {
+  let bytes = 0;
+  for (const { operation } of calls)
+    if (!isRead(operation)) bytes += operation.request.length + requestOverheadBytes + 100;
+  return bytes;
+}
 
 const deletesRange = ({ changes }: RejectableWrite): boolean =>
   changes !== undefined && operationsIn(changes).some((it) => it.requestDeleteRange?.rangeEnd);

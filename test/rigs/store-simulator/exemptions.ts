@@ -21,7 +21,7 @@ export const exemptions = {
   longRead:
     'after half of its timeout, a read still waits for the slot of an earlier long read, or the size estimate of a write for that of a range deletion',
   memoryLimit:
-    "a request is rejected because a memory pool is exhausted, or another write alone reaches the leader's limit on uncommitted entries",
+    "a request is rejected because a memory pool is exhausted, or the open writes reach the leader's limit on uncommitted entries",
   leaseLimit: 'a request is rejected because the leases exceed their memory budget',
   invalidToken: 'an auth token is rejected, because a member loses its tokens when it restarts',
   notRetriable:

@@ -16,6 +16,7 @@ for (const [seed, exemption, behaviour] of [
   [193, 'memoryLimit', 'a read is refused just before writes release the request pool'],
   [22_100_945, 'fullDiskOnPath', 'a leader with a full disk refuses a forwarded change of users'],
   [23_100_291, 'memoryLimit', 'a write is refused behind one that alone exceeds a tiny log limit'],
+  [23_100_744, 'memoryLimit', 'a write is refused behind a flood that exceeds a tiny log limit'],
   [20_100_703, 'faultOnPath', 'a leader with a frozen disk rejects writes when its log is full'],
 ] as const) {
   // The other runs take up to a minute each.

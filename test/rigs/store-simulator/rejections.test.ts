@@ -59,9 +59,12 @@ function verdictOf(
   const pools = { calls: pool, requests: pool, answers: pool };
   const connection = { isOpen: true, process: machines[1]?.process, pools };
   const rest = { method: 'KV/Txn', requestBytes: 1, startMs: 0, timeoutMs: 1e5, error: {} };
-  const rules = new RejectionRules(world as never, cluster as never, space as never, () => [
-    otherWriteBytes,
-  ]);
+  const rules = new RejectionRules(
+    world as never,
+    cluster as never,
+    space as never,
+    () => otherWriteBytes,
+  );
   rules[check]({ connection, ...rest, ...call } as never);
   return verdict;
 }
@@ -109,10 +112,12 @@ test('a fault of the leader excuses a rejected write only while its log is not d
   assert.match(verdict(true, 'n1', 8), /only under overload/);
 });
 
-test("an open write excuses the rejection of another write only if it alone reaches the leader's log limit", () => {
+test("open writes excuse only the prompt rejection of a write, and only if they reach the leader's log limit", () => {
   for (const check of ['checkUnavailable', 'checkOverloaded'] as const) {
     assert.equal(verdictOf(check, { isRead: false }, { otherWriteBytes: 1000 }), 'memoryLimit');
     assert.match(verdictOf(check, { isRead: false }, { otherWriteBytes: 999 }), /only/);
     assert.match(verdictOf(check, { isRead: true }, { otherWriteBytes: 1000 }), /only/);
+    const late = { otherWriteBytes: 1000, waitedMs: 3500 };
+    assert.match(verdictOf(check, { isRead: false }, late), /only/);
   }
 });

@@ -52,13 +52,13 @@ export class RejectionRules {
   readonly #world: World;
   readonly #cluster: Cluster;
   readonly #space: SpaceRules;
-  readonly #openWriteSizes: () => number[];
+  readonly #openWriteBytes: () => number;
   /** When each process was last seen to be overloaded. */
   readonly #backlogMs = new Map<MemberProcess | null | undefined, number>();
 
-  /** @param openWriteSizes returns the request size of each open write */
-  constructor(world: World, cluster: Cluster, space: SpaceRules, openWriteSizes: () => number[]) {
-    this.#openWriteSizes = openWriteSizes;
+  /** @param openWriteBytes returns the total size of the open writes */
+  constructor(world: World, cluster: Cluster, space: SpaceRules, openWriteBytes: () => number) {
+    this.#openWriteBytes = openWriteBytes;
     this.#world = world;
     this.#cluster = cluster;
     this.#space = space;
@@ -86,11 +86,12 @@ export class RejectionRules {
     this.#require(cause ?? this.#causeAtLeader(call) ?? this.#causeInLog(call), rule, call);
   }
 
-  /** With a tiny `logBytes`, a single write can reach the leader's limit on uncommitted entries. */
-  #causeInLog({ isRead }: FailedCall): Exemption | null {
+  /** With a tiny `logBytes`, a few writes reach the leader's limit on uncommitted entries. It refuses more at once. */
+  #causeInLog({ isRead, startMs }: FailedCall): Exemption | null {
     const logBytes = this.#cluster.leader?.process?.thresholds.logBytes;
-    if (isRead || logBytes === undefined) return null;
-    return this.#openWriteSizes().some((bytes) => bytes >= 2 * logBytes) ? 'memoryLimit' : null;
+    const hasWaited = this.#world.clock.now() - startMs >= requestTimeoutMs / 2;
+    if (isRead || hasWaited || logBytes === undefined) return null;
+    return this.#openWriteBytes() >= 2 * logBytes ? 'memoryLimit' : null;
   }
 
   /** A leader refuses commands while a fault holds up the writes of its log, and forwarded ones for which it has no disk space. */

@@ -22,7 +22,7 @@
 import { Rng } from '../../../src/lab/model/rng.ts';
 import { settled } from '../../../src/lab/model/time/virtual-clock.ts';
 import { Audit } from './audit.ts';
-import { type RunContext, writeSizesOf } from './client.ts';
+import { type RunContext, writeBytesOf } from './client.ts';
 import { Cluster } from './cluster.ts';
 import { CorruptionInjector } from './corruption.ts';
 import type { Exemption } from './exemptions.ts';
@@ -76,7 +76,7 @@ async function run(world: World, modelHistory: ModelHistory, plan: Plan): Promis
   const cluster = new Cluster(world, plan, modelHistory);
   const space = new SpaceRules(world, cluster, modelHistory);
   const openCalls: RunContext['openCalls'] = new Set();
-  const rejections = new RejectionRules(world, cluster, space, () => writeSizesOf(openCalls));
+  const rejections = new RejectionRules(world, cluster, space, () => writeBytesOf(openCalls));
   const context: RunContext = {
     world,
     modelHistory,

@@ -166,7 +166,10 @@ export class SpaceRules {
     const sinceMs = this.#world.clock.now() - maxReportAgeMs;
     const hasLed = (machine: Machine): boolean => (this.#ledMs.get(machine) ?? sinceMs) > sinceMs;
     const short = this.#shortMembers(write, states, this.#reservedBytes(open));
-    if (this.#blockMajority(name, short) || short.some(hasLed))
+    const isLagging = (machine: Machine): boolean =>
+      short.some((it) => it.isVoter && revisionOf(it) > revisionOf(machine));
+    const lacking = this.#cluster.machines.filter((it) => short.includes(it) || isLagging(it));
+    if (this.#blockMajority(name, lacking) || short.some(hasLed))
       return void this.#world.recordExemption('reservedSpace');
     this.#fail(
       'a write waits for space only when space is short',

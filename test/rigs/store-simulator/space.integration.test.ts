@@ -133,6 +133,39 @@ deepTest(
   },
 );
 
+test('a flood leaves a voter its space for deletions while the voter with more space lags on a slow link', async () => {
+  const slow = { roundTripMs: 0, bitsPerSecond: 1.5e6, loss: 0 };
+  const overrides: PlanOverrides = {
+    ...fullDiskPlan,
+    capacities: [2_050_000, 2_100_000, 2_400_000],
+    flags: [...(fullDiskPlan.flags ?? []), '--snapshot-count=10', '--preferred-leader=n3'],
+    network: { links: new Map(['n1-n2', 'n2-n3'].map((name) => [name, slow])), electionMs: 0 },
+    steps: ['put', 'flood'],
+    gapMs: 2000,
+  };
+  assert.equal(await firstViolation(overrides, 2), 'nothing');
+});
+
+test('the store simulator detects puts that wait for one full member although the others have caught up', async (t) => {
+  const { ask } = SpaceReports.prototype;
+  const waitForAll: typeof ask = function (this: SpaceReports, ...args) {
+    const isAnyFull = this.known.values().some(({ putBytes }) => putBytes <= 0);
+    return isAnyFull ? verdicts.wait : ask.apply(this, args);
+  };
+  t.mock.method(SpaceReports.prototype, 'ask', waitForAll);
+  const overrides: PlanOverrides = {
+    ...fullDiskPlan,
+    capacities: [2_050_000, 8_000_000, 8_000_000],
+    flags: [...(fullDiskPlan.flags ?? []), '--preferred-leader=n3'],
+    steps: ['put', 'flood'],
+    gapMs: 6000,
+  };
+  assert.match(
+    await firstViolation(overrides, 1),
+    /^a write waits for space only when space is short/,
+  );
+});
+
 deepTest(
   'a follower that a flood of writes has taken out of service catches up before the audit',
   async () => {

@@ -108,6 +108,10 @@ export class SpaceReports {
     return this.known.get(this.#options.member.replica.leader ?? '');
   }
 
+  get #voterReports(): ReceivedReport[] {
+    return this.#status.membership.voters.flatMap((voter) => this.known.get(voter) ?? []);
+  }
+
   /**
    * Applies `valueIn` to each voter's report, and returns the highest value that a quorum of the voters reach. For a
    * member without disk pressure, the value is infinite.
@@ -115,7 +119,7 @@ export class SpaceReports {
   ofQuorum(valueIn: (report: ReceivedReport) => number): number {
     const { member, guard } = this.#options;
     const { membership } = this.#status;
-    const voterReports = membership.voters.flatMap((voter) => this.known.get(voter) ?? []);
+    const voterReports = this.#voterReports;
     return quorumValue(membership, (voter) => {
       const sinceMs = voter === member.node ? Number.POSITIVE_INFINITY : guard.connectedMs(voter);
       // A disconnected voter cannot store the write, so count it as having as little space as the fullest voter.
@@ -159,11 +163,20 @@ export class SpaceReports {
     // Let the last put exceed the limit slightly, so that all members report NOSPACE by the time a put is rejected.
     const putAllowance = (it: ReceivedReport): number =>
       it.putBytes > 0 ? it.putBytes + it.reserveBytes / 2 : 0;
+    const ownVerdict = (it: ReceivedReport): number =>
+      verdictAt(it, hasPut ? putAllowance(it) : it.deletionBytes);
+    // A lagging voter has more space only because it lacks data, and it may never catch up. So it makes up for a voter
+    // without space only once it has applied as much. Otherwise that voter could lose its space for deletions, too.
+    const voterVerdict = (it: ReceivedReport): number => {
+      const ahead = this.#voterReports.filter(({ appliedIndex }) => appliedIndex > it.appliedIndex);
+      const mustWait = ahead.some((other) => ownVerdict(other) !== verdicts.pass);
+      return Math.min(ownVerdict(it), mustWait ? verdicts.wait : verdicts.pass);
+    };
     const leader = this.#leader;
     const leaderVerdict =
       leader && verdictAt(leader, Math.max(putAllowance(leader), leader.deletionBytes));
     const verdict = Math.min(
-      this.ofQuorum((it) => verdictAt(it, hasPut ? putAllowance(it) : it.deletionBytes)),
+      this.ofQuorum(voterVerdict),
       Math.max(leaderVerdict ?? verdicts.pass, this.successors.length > 0 ? verdicts.wait : 0),
     );
     if (verdict !== verdicts.pass) return verdict;

@@ -46,6 +46,15 @@ test('a newly connected voter is not assumed to have disk space before its first
   assert.equal(reportsOf({ c: -1 }, { b: 10 }).put(), verdicts.wait);
 });
 
+test('a lagging voter makes up for a voter without space for puts only once it has applied as much', () => {
+  const { reports, put } = reportsOf({ c: -1 });
+  reports.note('b', { ...reportOf(500), appliedIndex: 8 });
+  assert.equal(put(), verdicts.wait);
+  assert.equal(reports.ask({ bytes: 10, rangeBytes: 0 }, false, { isOver: true }), verdicts.pass);
+  reports.note('b', reportOf(500));
+  assert.equal(put(), verdicts.pass);
+});
+
 test('disk space reserved for a write is released by the first free space report after the write completes', () => {
   const { reports, put } = reportsOf({ a: 100 });
   const call = { isOver: false };

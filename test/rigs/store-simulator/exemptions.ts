@@ -62,7 +62,7 @@ export const exemptions = {
   ignoredMessage:
     'a message is sent again to a member that had no disk space for it, or too many entries left to apply',
   reservedSpace:
-    'a write times out while the leader or a quorum lacks space for it and for the writes that are not applied yet',
+    'a write times out while the leader or a quorum lacks space for it and for the writes that are not applied yet, or the voters with space lag behind a full one',
   fullLeader: 'an election is held because the leader is low on disk space',
   hiddenLimit: 'a disk counts as full for a while after ENOSPC, although it reports free space',
   externallyFilled:
